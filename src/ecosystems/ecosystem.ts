@@ -166,8 +166,9 @@ export interface Ecosystem {
   /** The files that configure its tests or linters among other things, such as a manifest. */
   readonly sharedFiles?: readonly SharedFile[];
   /**
-   * The summary lines of its test runners, which share no machine-readable format. The group `tests` counts tests. Of
-   * those, `failed` and `errors` have failed, and each other group was skipped. An empty group is one test.
+   * The summary lines of its test runners, which share no machine-readable format. A group whose name starts with `tests`
+   * counts tests. Of those, the groups that start with `failed` or `errors` have failed, and each other group was skipped. An
+   * empty group is one test.
    */
   readonly summaryLines?: readonly RegExp[];
   /**
@@ -175,8 +176,12 @@ export interface Ecosystem {
    * runner that prints a summary, and none of these, has skipped nothing. An expected failure counts as skipped.
    */
   readonly skipLines?: readonly RegExp[];
-  /** The same for failed tests. */
+  /** The same for failed tests. A test that was cancelled, has crashed or has timed out is one of those. */
   readonly failLines?: readonly RegExp[];
+  /** Matches a skipped test that the runner's summary counts as passed. */
+  readonly miscountedLine?: RegExp;
+  /** The lines between these two are the output of single tests, which the runner's own summary counts again. */
+  readonly nestedOutput?: { readonly start: RegExp; readonly end: RegExp };
   /** Set if its other lines are about single tests, so that only this one says that the run has failed. */
   readonly failedRunLine?: RegExp;
   /** Matches a compiler's error about a source file. No second run can end differently. */
@@ -187,6 +192,10 @@ export interface Ecosystem {
   readonly silentFileLine?: RegExp;
   /** Matches a line that shows that tests have run, but not how many. */
   readonly uncountedLine?: RegExp;
+  /** Matches one passed test. These lines count after an `uncountedLine`, if no summary has a number. */
+  readonly passLine?: RegExp;
+  /** Globs for the reports in JUnit's format that its runner writes. They count after an `uncountedLine`. */
+  readonly reportFiles?: readonly string[];
   /** By the name of each lock file, the manifest that it is generated from, and the program that writes it. */
   readonly lockFiles?: Readonly<Record<string, { readonly manifest: string; readonly manager: string }>>;
   /** What its tools generate, and not every project ignores. It is never committed. */

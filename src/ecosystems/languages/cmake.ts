@@ -36,6 +36,7 @@ export const cmake: Ecosystem = {
       tests: parts(/^[\t ]*(?=.*test)(\w+ ?\(\s*(?:NAME\s+)?[^\s)]*)[^()]*\)/gim),
     },
   ],
+  failedTestNames: [/(?<=^\d+ - ).+?(?= \((?!Skipped|Disabled)[A-Z][A-Za-z _]+\))/],
   // The total includes the skipped tests, but not the disabled ones.
   summaryLines: [
     /^\d+% tests passed(?:, (?<failed>\d+) tests? failed)? out of (?<tests>\d+)/,

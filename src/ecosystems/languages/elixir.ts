@@ -25,6 +25,19 @@ export const elixir: Ecosystem = {
   plainCommands: { bareInstalls: null, installs: /mix deps\.get/, taskLists: null },
   compileErrorLine: /^== Compilation error in file /,
   lintSettings: [/\.credo\.exs/],
+  summaryLines: [
+    // Until 1.19, each kind of test has its own number, as in `2 doctests, 5 tests`. Since 1.20, the line starts with `Result`.
+    /^(?=\d+ [a-z]+, )(?:(?<testsInDocs>\d+) doctests?, )?(?:(?<testsOfFeatures>\d+) features?, )?(?:(?<testsOfProperties>\d+) propert(?:y|ies), )?(?:(?<tests>\d+) tests?, )?(?<failed>\d+) failures?(?:, (?<excluded>\d+) excluded)?(?:, (?<errors>\d+) invalid)?(?:, (?<skipped>\d+) skipped)?(?: \(\d+ excluded\))?$/,
+    /^Result: (?<tests>\d+)(?:(?:\/\d+)? passed|(?<= 0) tests)(?: \(.*\))?(?:, \d+ (?:invalid|skipped|excluded))*$/,
+  ],
+  skipLines: [
+    /^(?:\d+ [a-z]+, )+\d+ [a-z]+ \((?<excluded>\d+) excluded\)$/,
+    /^Result: \d(?=(?:.*, (?<skipped>\d+) skipped)?)(?:.*, (?<excluded>\d+) excluded)?/,
+  ],
+  failLines: [
+    /^Result: \d.*, (?<invalid>\d+) invalid/,
+    /^Failed: (?<first>\d+) (?:(?:doc)?test|propert|feature)\w*(?:, (?<second>\d+) \w+)?(?:, (?<third>\d+) \w+)?$/,
+  ],
   homeCaches: ['.mix', '.hex/packages'],
   installed: ['deps', 'mix.lock'],
   caches: ['_build'],

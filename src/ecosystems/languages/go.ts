@@ -42,9 +42,9 @@ export const go: Ecosystem = {
   // A Makefile or a job may run `go test` without `-json`.
   summaryLines: [/^--- (?:PASS: (?<tests>)|SKIP: )/],
   skipLines: [/^--- SKIP: (?<skipped>)/],
-  failLines: [/^--- FAIL: (?<failed>)/],
+  failLines: [/^(?:--- FAIL: |panic: test timed out after )(?<failed>)/],
   failedRunLine: /^FAIL +\S+ (?:[\d.]+s|\[(?:build|setup) failed\])$/,
-  uncountedLine: /^(?:ok|FAIL) +\S+ (?:\(cached\)|[\d.]+s)(?!.*\[no tests to run\])/,
+  uncountedLine: /^(?:ok|FAIL) +(?!\[)\S+ (?:\(cached\)|[\d.]+s)(?!.*\[no tests to run\])/,
   isSeparateProject: alwaysSeparate,
   testsAllProjects: true,
   findInstallCommand: async (project) => {

@@ -106,6 +106,8 @@ export const gradle: Ecosystem = {
   homeCaches: ['.gradle/caches', '.gradle/jdks', '.gradle/wrapper'],
   findOwnHomeFiles: (home) => globInside(home, '', ['.gradle/caches/build-cache-*']),
   uncountedLine: /^(?:> Task )?\S*:test(?: FAILED| UP-TO-DATE| FROM-CACHE)?$/,
+  // Gradle prints its counts only if a test fails.
+  reportFiles: ['**/build/test-results/*/TEST-*.xml'],
   failedRunLine: /^BUILD FAILED in /,
   caches: ['.gradle'],
   findInstallCommand: async (project) =>

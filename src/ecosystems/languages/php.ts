@@ -46,6 +46,8 @@ export const php: Ecosystem = {
   summaryLines: [
     /^OK \((?<tests>\d+) tests?,/,
     /^Tests: (?<tests>\d+), Assertions: \d+(?:, Errors: (?<errors>\d+))?(?:, Failures: (?<failed>\d+))?(?:.*Skipped: (?<skipped>\d+))?(?:.*Incomplete: (?<incomplete>\d+))?/,
+    // PHPUnit calls a test that has timed out risky.
+    /^(?:Execution|This test was) aborted after \d+ seconds?$(?<failed>)/,
   ],
   sharedCaches: ['composer'],
   installed: ['vendor', 'composer.lock'],

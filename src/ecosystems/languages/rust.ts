@@ -43,7 +43,7 @@ export const rust: Ecosystem = {
   failedTestNames: [
     /(?<=^test ).+(?= \.\.\. FAILED$)/,
     /^\S+(?= --- FAILED$)/,
-    /(?<=^FAIL \[ ?[\d.]+s\] (?:\S+ )+)\S+$/,
+    /(?<=^(?:FAIL|TIMEOUT|SIG[A-Z]+) \[ ?[\d.]+s\] (?:\S+ )+)\S+$/,
   ],
   compileErrorLine: /^error\[E\d{4}\]: /,
   testSettings: [/nextest\.toml/],
@@ -59,7 +59,12 @@ export const rust: Ecosystem = {
   homeCaches: ['.cargo/registry', '.cargo/git'],
   summaryLines: [/(?:^test result: \w+\.|\d+ tests? run:) (?<tests>\d+) passed/],
   skipLines: [/(?:^test result:|\d+ tests? run:) .* (?<skipped>\d+) (?:ignored|skipped)/],
-  failLines: [/(?:^test result:|\d+ tests? run:) .* (?<failed>\d+) failed/],
+  failLines: [
+    /(?:^test result:|\d+ tests? run:) (?=(?:.* (?<failed>\d+) failed)?)(?:.* (?<late>\d+) timed out)?/,
+    /^process didn't exit successfully: `\S*target\/.*\(signal: (?<crashed>)/,
+  ],
+  // cargo-nextest
+  nestedOutput: { start: /^Starting \d+ tests? across \d+ binar/, end: /^Summary \[ ?[\d.]+s\] / },
   installed: ['Cargo.lock'],
   caches: ['target'],
   listCompiledPackages: listCompiledCrates,

@@ -105,20 +105,26 @@ export const javascript: Ecosystem = {
     // node:test and tape; mocha, ava and Bun; jest and vitest; Jasmine; Playwright
     /^[#ℹ] pass (?<tests>\d+)$/,
     /^(?<tests>\d+) (?:passing(?: \(|$)|tests? passed$|pass$)/,
-    /^Tests:? (?:\d+ \w+(?:,| \|) )*?(?:(?<tests>\d+) passed|\d+ (?:failed|skipped|todo)(?:, \d+ total| \(\d+\))$)/,
+    /^Tests:? (?:\d+ [a-z ]+(?:,| \|) )*?(?:(?<tests>\d+) passed|\d+ (?:failed|expected fail|skipped|todo)(?:, \d+ total| \(\d+\))$)/,
     /^(?<tests>\d+) specs?, (?<failed>\d+) failures?(?:, (?<skipped>\d+) pending spec)?/,
     /^(?<tests>\d+) passed \([\d.]+(?:ms|[smh])\)$/,
   ],
   skipLines: [
     /^[#ℹ] (?:skip|skipped|todo) (?<skipped>\d+)$/,
-    /^(?<skipped>\d+) (?:pending|(?:tests? )?skipped|skip)$/,
-    /^Tests:? (?:\d+ [a-z ]+(?:,| \|) )*(?<skipped>\d+) skipped/,
+    /^(?:✔|ok \d+ -) .* # EXPECTED FAILURE(?<expected>)/,
+    /^(?<skipped>\d+) (?:pending|(?:tests? )?(?:skipped|todo)|skip|known failures?|did not run)$/,
+    /^Tests:? (?=\d)(?=(?:.*\b(?<expected>\d+) expected fail)?)(?=(?:.*\b(?<skipped>\d+) skipped)?)(?:.*\b(?<todo>\d+) todo)?/,
   ],
+  // An expected failure of node:test, and what tape skips. Other runners put a dash before the name, or after `SKIP`.
+  miscountedLine: /^(?:✔|ok \d+ -) .* # EXPECTED FAILURE|^(?:not )?ok \d+ (?!- ).* # (?:SKIP(?! -$)|TODO)/,
+  // After a failure, ava leaves the passed tests out of its summary.
+  uncountedLine: /^\d+ tests? failed$/,
+  passLine: /^✔ (?!\[expected fail\])/,
   // node:test, for a plain script and for a file that exits before its tests run
   silentFileLine: /^(?:✔|ok \d+ -) (\S+\.[cm]?[jt]sx?)(?: \([\d.]+ms\))?$/,
   failLines: [
-    /^[#ℹ] fail (?<failed>\d+)$/,
-    /^(?<failed>\d+) (?:failing|(?:tests? )?failed|fail)$/,
+    /^[#ℹ] (?:fail|cancelled) (?<failed>\d+)$/,
+    /^(?<failed>\d+) (?:failing|(?:tests? )?failed|fail|interrupted|tests? remained pending after a timeout)$/,
     /^Tests:? (?<failed>\d+) failed/,
   ],
   installed: ['**/node_modules', '.yarn', '.pnp.cjs', '.pnp.loader.mjs', ...Object.values(lockFiles).flat()],

@@ -89,16 +89,18 @@ export const python: Ecosystem = {
   findOwnHomeFiles: (home) => globInside(home, '', ['{.cache,Library/Caches}/uv/sdists-*/{path,editable}']),
   summaryLines: [
     // pytest; unittest, which reports the tests that did not pass on a second line
-    /^[= ]*(?:\d+ \w+, )*?(?:(?<tests>\d+) passed.*|\d+ (?:x?failed|skipped|deselected)(?:, \d+ warnings?)?) in [\d.]+s/,
+    /^[= ]*(?:\d+ \w+, )*?(?:(?<tests>\d+) passed.*|(?!.*\d passed)\d+ (?:x?failed|skipped|deselected|xpassed)(?:, \d+ [a-z ]+)*) in [\d.]+s/,
     /^Ran (?<tests>\d+) tests? in /,
-    /^(?:OK|FAILED) \((?=[\w ]+=)(?:failures=(?<failed>\d+))?[, ]*(?:errors=(?<errors>\d+))?[, ]*(?:skipped=(?<skipped>\d+))?[, ]*(?:expected failures=(?<expected>\d+))?/,
+    /^(?:OK|FAILED) \((?=[\w ]+=)(?:failures=(?<failed>\d+))?[, ]*(?:errors=(?<errors>\d+))?[, ]*(?:skipped=(?<skipped>\d+))?[, ]*(?:expected failures=(?<expected>\d+))?[, ]*(?:unexpected successes=(?<failedToFail>\d+))?/,
   ],
   skipLines: [
-    /^(?=[= ]*\d+ \w+(?:, \d+ [\w ]+)* in [\d.]+s)(?:.*\b(?<skipped>\d+) skipped)?(?:.*\b(?<expected>\d+) xfailed)?/,
+    /^(?=[= ]*\d+ \w+(?:, \d+ [\w ]+)* in [\d.]+s)(?:.*\b(?<skipped>\d+) skipped)?(?:.*\b(?<expected>\d+) xfailed)?(?:.*\b(?<unexpected>\d+) xpassed)?/,
   ],
-  failLines: [/^[= ]*(?=\d+ (?:failed|passed).* in [\d.]+s)(?:(?<failed>\d+) failed)?(?:.* (?<errors>\d+) error)?/],
+  failLines: [
+    /^[= ]*(?=\d+ (?:failed|passed|skipped).* in [\d.]+s)(?:(?<failed>\d+) failed)?(?:.* (?<errors>\d+) error)?/,
+  ],
   // `pytest -qq`
-  progressLine: /^([.sxXFER]+) \[ ?\d+%\]$/,
+  progressLine: /^([.sxXFERu,-]+) \[ ?\d+%\]$/,
   installed: ['.venv', '.pdm-python', 'poetry.lock'],
   caches: ['.tox', '.nox', '.mypy_cache', '.ruff_cache'],
   isImplicitRootProject: (root) =>

@@ -5,7 +5,7 @@ import type { FailureReport } from './verdict.ts';
 
 /** Where a line is known to hold a test's name. ESLint's `✖ 3 problems` does not. */
 export const testNamePattern =
-  /(?<=^(?:not ok \d+|--- FAIL:|[✖✗✘×●]|\(fail\)|\d+\)|FAIL \S+ >) )(?!\d+ problems? ).*|(?<=^(?:FAILED|ERROR) )\S+::\S+/;
+  /(?<=^(?:not ok \d+|--- FAIL:|[✖✗✘×●]|\(fail\)|\d+\)|FAIL \S+ >) )(?!\d+ problems? ).*|(?<=^(?:FAILED|ERROR|SUBFAILED\b.*?) )\S+::\S+/;
 
 /** Jest marks these like failed tests. */
 const headings = ['Console', 'Test suite failed to run'];
@@ -113,7 +113,10 @@ export function withoutOldFailures(failure: CommandFailure, output: string, adde
   return kept.join('\n').trim();
 }
 
-/** `same`: the change adds no failure. `worse`: it adds the lines in `added`. `unclear`: the outputs do not tell. */
+/**
+ * `same`: the change adds no failure. `unclear`: the outputs do not tell. `worse`: the change adds the lines in `added`,
+ * which is empty if only the runner's count shows the new failures.
+ */
 type Difference = { readonly type: 'same' | 'unclear' } | { readonly type: 'worse'; readonly added: readonly string[] };
 
 export function compareSummaries(now: CommandFailure['summary'], before: CommandFailure['summary']): Difference {
@@ -127,6 +130,10 @@ export function compareSummaries(now: CommandFailure['summary'], before: Command
   return added.length === 0 ? { type: 'same' } : { type: 'worse', added };
 }
 
+/** A run that was stopped has not counted all its failures. */
+const failsMoreTests = ({ tests }: FailedStep, before: FailedStep): boolean =>
+  before.tests !== null && before.failure.exitCode !== null && (tests?.failed ?? 0) > (before.tests.failed ?? 0);
+
 /**
  * Equal failures prove nothing about tests that did not run. A test program may have aborted earlier, or a linter before
  * it may have failed. So tests are comparable only if both runs say how far they came.
@@ -135,6 +142,7 @@ export function compareFailures(step: FailedStep, before: FailedStep): Differenc
   const { stage, summary } = step.failure;
   if (stage !== before.failure.stage) return { type: 'unclear' };
   const difference = compareSummaries(summary, before.failure.summary);
+  if (difference.type !== 'worse' && failsMoreTests(step, before)) return { type: 'worse', added: [] };
   if (difference.type !== 'same' || (stage !== 'test' && before.tests === null)) return difference;
   const hasComeAsFar = step.tests !== null && (step.tests.passed ?? 0) >= (before.tests?.passed ?? 0);
   return hasComeAsFar ? difference : { type: 'unclear' };

@@ -1,5 +1,6 @@
 /** One rule judges a step: a failure counts if the starting commit does not have it. */
 
+import { pluralize } from '../../base/console-text.ts';
 import type { CheckCause } from '../../protocol/check-causes.ts';
 import type { CheckResult } from '../../protocol/checks.ts';
 import { isChecking, stepIdsOf } from '../pipeline.ts';
@@ -158,6 +159,14 @@ function judgeFailedService(
   return { result: 'not-run', cause, failure: { ...report, output } };
 }
 
+function reportNewFailures(step: FailedStep, before: FailedStep, added: readonly string[]): FailureReport {
+  const report = { ...reportOf(step), failedTests: failedTestsOf(step, added) };
+  if (added.length > 0)
+    return { ...report, output: withoutOldFailures(step.failure, report.output, added), newFailures: added };
+  const [now, earlier] = [step.tests?.failed ?? 0, before.tests?.failed ?? 0];
+  return { ...report, exitDescription: `fails ${pluralize(now, 'test')}, instead of ${earlier} without the change` };
+}
+
 /** Judges a step that also fails on the base commit, in the same stage or an earlier one. */
 function judgeFailureOnBoth(step: FailedStep, before: FailedStep, { pipeline }: Comparison): Judgement {
   const { failure } = step;
@@ -174,14 +183,8 @@ function judgeFailureOnBoth(step: FailedStep, before: FailedStep, { pipeline }: 
   if (listsNewFile) return { result: 'failed', failure: report };
 
   const isBrokenOnBoth = namesNothing && before.tests === null;
-  if (difference.type === 'worse' && !isBrokenOnBoth) {
-    const { added } = difference;
-    const output = withoutOldFailures(failure, report.output, added);
-    return {
-      result: 'failed',
-      failure: { ...report, output, newFailures: added, failedTests: failedTestsOf(step, added) },
-    };
-  }
+  if (difference.type === 'worse' && !isBrokenOnBoth)
+    return { result: 'failed', failure: reportNewFailures(step, before, difference.added) };
 
   const obstacle = failure.obstacle ?? before.failure.obstacle ?? (isProgramMissing ? toMissingProgram(step) : null);
   // A test command without a count may have run its tests all the same, and one of them may need the blocked host.

@@ -120,10 +120,9 @@ test.for(Object.entries(samples))(
     const correct = await run();
     expect(correct.types, correct.printed).toEqual(['passed']);
     const { ecosystems = [], passed } = correct.runs.at(-1)?.tests ?? {};
-    // Without a count, a run that skips every test would pass. Mix has no pattern, and the other three samples
-    // use no test framework.
-    if (!['Bundler', '.NET', 'Mix', 'Make'].includes(name))
-      expect([ecosystems.length, passed === 0], correct.printed).toEqual([1, false]);
+    // Without a count, a run that skips every test would pass. These three samples use no test framework.
+    if (!['Bundler', '.NET', 'Make'].includes(name))
+      expect([ecosystems.length, Boolean(passed)], correct.printed).toEqual([1, true]);
     const bug = { path: sample.source, text: String(sample.files[sample.source]).replace('* 2', '+ 2') };
     const broken = await run(bug);
     const failure = broken.runs.find((one) => one.type === 'failed')?.failure;

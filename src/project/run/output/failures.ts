@@ -10,11 +10,13 @@ import { matchesAny } from './matches-any.ts';
  */
 const isFailureLine = matchesAny([
   // TAP, Go, unittest, pytest, jest, vitest, Maven, node:test, ava, Bun
-  /^\s*(?:not ok\b|(?:--- )?FAIL(?:ED)?\b|ERROR\b|\[ERROR\]|[✖✗✘×●] (?!failing tests:|Console$)|\(fail\))/,
+  /^\s*(?:not ok\b(?!.*# TODO)|(?:--- )?FAIL(?:ED)?\b|SUBFAILED\b|ERROR\b|\[ERROR\]|[✖✗✘×●] (?!failing tests:|Console$)|\(fail\))/,
   // mocha, PHPUnit, ExUnit, RSpec, minitest, .NET
   /^\s*(?:\d+\) \S|rspec \.\/|Failed \S+ \[|\w+#test_)/,
-  // cargo, Gradle, ctest
-  /\sFAILED$|\((?:Failed|SEGFAULT|Timeout)\)$/,
+  // cargo, Gradle
+  /\sFAILED$/,
+  // ctest, which appends a test's labels; cargo-nextest
+  /^\d+ - .+ \((?!Skipped|Disabled)[A-Z][A-Za-z _]+\)|^(?:TIMEOUT|SIG[A-Z]+) \[ ?[\d.]+s\] /,
   // pytest, pytest-xdist and unittest with `-v`, long before their summary
   /^\S+::\S.* FAILED \[ ?\d+%\]$|^\[gw\d+\] \[ ?\d+%\] FAILED |\) \.\.\. FAIL$/,
   // pytest's heading of a failed test. `_ _ _` only divides its traceback.
@@ -28,7 +30,7 @@ const isFailureLine = matchesAny([
 /** The exact forms in which runners report a test. A passing test may log a word such as `FAILED` too. */
 const isFailedTestLine = matchesAny([
   /^(?:not ok\b(?!.*# (?:TODO|SKIP))|--- FAIL: |[✖✗✘×●] (?!Console$|\d+ problems? )|\(fail\)|\d+\) |Failed \S+ \[)/,
-  /^FAIL (?:\S+ )?\S+\.[cm]?[jt]sx?\b|^FAIL: \w+ \(|^(?:\[gw\d+\] \[ ?\d+%\] )?FAILED \S+::/,
+  /^FAIL (?:\S+ )?\S+\.[cm]?[jt]sx?\b|^FAIL: \w+ \(|^(?:\[gw\d+\] \[ ?\d+%\] )?FAILED \S+::|^SUBFAILED\b.* \S+::/,
   / \.\.\. FAIL(?:ED)?$|^\S+(?:::| > )\S.* FAILED(?: \[ ?\d+%\])?$/,
 ]);
 

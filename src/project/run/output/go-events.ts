@@ -38,6 +38,9 @@ export class GoEvents {
     if (action === 'build-output') return toLines(output);
     const outputs = this.#pending.getOrInsertComputed(name, () => new Map<string, string>());
     const printed = outputs.get(test) ?? '';
+    if (action === 'run' || action === 'cont') outputs.set(test, printed);
+    // A parallel test that waits for its turn has not run if another one crashes.
+    if (action === 'pause' && printed === '') outputs.delete(test);
     if (action === 'output' && !output.startsWith('=== ')) outputs.set(test, shorten(printed + output));
     if (action !== 'pass' && action !== 'skip' && action !== 'fail') return [];
     outputs.delete(test);
@@ -46,18 +49,21 @@ export class GoEvents {
       return action === 'fail' ? toLines(printed) : [];
     }
     this.#pending.delete(name);
-    this.#countUnreported(outputs);
+    this.#countUnreported(outputs, action === 'fail');
     if (action === 'fail') this.#counter.fail();
-    // A test that ends the process has no result of its own.
     if (action === 'fail') return [...outputs.values(), printed].flatMap(toLines);
     this.#counter.add('Go', {});
     return toLines(printed).slice(-1);
   }
 
-  /** Before Go 1.20, a test has no event for its result if its output does not end with a newline. */
-  #countUnreported(outputs: Map<string, string>): void {
+  /**
+   * A test that crashes or times out ends the process, and has no event for its result. Before Go 1.20, neither has one whose
+   * output does not end with a newline.
+   */
+  #countUnreported(outputs: Map<string, string>, hasPackageFailed: boolean): void {
     for (const [test, output] of outputs) {
-      const result = results.find((one) => output.includes(`--- ${one.toUpperCase()}: ${test} (`));
+      const printed = results.find((one) => output.includes(`--- ${one.toUpperCase()}: ${test} (`));
+      const result = printed ?? (hasPackageFailed ? 'fail' : undefined);
       if (result === undefined) continue;
       this.#counter.add('Go', countOf[result]);
       if (result !== 'fail') outputs.delete(test);

@@ -10,6 +10,7 @@ import { PrefixStripper } from './prefixes.ts';
 import type { LineOrigin } from './runner-blocks.ts';
 import { SkippedScriptCollector } from './skipped-scripts.ts';
 import { TestCounter } from './test-count.ts';
+import { readTestReports } from './test-reports.ts';
 
 /** Playwright fills the heading of a failed test with a rule, whose length depends on the line number. */
 const rulePattern = / ─+$/;
@@ -44,6 +45,12 @@ export class OutputReader {
     const decodedLines = this.#goEvents.push(line);
     if (decodedLines === null) this.#counter.push(this.#read(line));
     else for (const decoded of decodedLines) this.#read(decoded);
+  }
+
+  /** Adds the counts of the reports that a runner has written since `sinceMs`, if its output has none. */
+  readReports(clone: string, sinceMs: number): void {
+    for (const name of this.#counter.uncountedEcosystems)
+      for (const tally of readTestReports(name, clone, sinceMs)) this.#counter.add(name, tally);
   }
 
   hasFailure(key: string): boolean {

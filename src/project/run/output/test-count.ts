@@ -6,7 +6,7 @@ import { matchesAny } from './matches-any.ts';
 const tapPattern = /^\s*ok (?!.*(?:# SKIP|# TODO|\[no tests to run\]))/i;
 
 /** A skipped test in TAP, or in node:test's own format. Its summary leaves out a suite that is skipped as a whole. */
-const skipMarkPattern = /^\s*(?:ok .*# SKIP|﹣ .* # )/i;
+const skipMarkPattern = /^\s*(?:(?:not )?ok .*# (?:SKIP|TODO)|﹣ .* # )/i;
 
 const tapFailurePattern = /^not ok\b(?!.*# (?:SKIP|TODO))/i;
 
@@ -20,11 +20,14 @@ const concernsRunner = matchesAny(
       row.uncountedLine,
       row.failedRunLine,
       row.silentFileLine,
+      row.miscountedLine,
+      row.passLine,
+      row.nestedOutput?.start,
     ].flatMap((some) => some ?? []),
   ),
 );
 
-interface Tally {
+export interface Tally {
   readonly passed: number;
   readonly skipped: number;
   readonly failed: number;
@@ -48,16 +51,32 @@ function readGroups(patterns: readonly RegExp[], line: string): Readonly<Record<
 const sumOf = (groups: Readonly<Record<string, number>> | null): number =>
   Object.values(groups ?? {}).reduce((sum, count) => sum + count, 0);
 
+/** `u` is a failed subtest of pytest. */
 function countMarks(marks: string): Tally {
   const count = (pattern: RegExp): number => marks.match(pattern)?.length ?? 0;
-  return { passed: count(/\./g), skipped: count(/[sx]/g), failed: count(/[FE]/g) };
+  return { passed: count(/\./g), skipped: count(/[sxX]/g), failed: count(/[FEu]/g) };
 }
+
+function toTally(summary: Readonly<Record<string, number>>): Tally {
+  const sumOfGroups = (pattern: RegExp): number =>
+    Object.entries(summary).reduce((sum, [name, count]) => sum + (pattern.test(name) ? count : 0), 0);
+  const [tests, failed] = [sumOfGroups(/^tests/), sumOfGroups(/^(?:failed|errors)/)];
+  const skipped = sumOf(summary) - tests - failed;
+  return { passed: tests - failed - skipped, skipped, failed };
+}
+
+const increment = (counts: Map<string, number>, name: string) => counts.set(name, (counts.get(name) ?? 0) + 1);
 
 export class TestCounter {
   readonly #ecosystems = new Set<string>();
   readonly #countedEcosystems = new Set<string>();
   readonly #progress = new Map<string, Tally>();
   readonly #silentFiles: string[] = [];
+  /** By ecosystem, how many lines have matched its `passLine`, and its `miscountedLine`. */
+  readonly #passLines = new Map<string, number>();
+  readonly #miscountedLines = new Map<string, number>();
+  /** Set while the output is that of a nested runner. */
+  #nestedEnd: RegExp | undefined;
   #total = noTests;
   readonly #tap = { passed: 0, skipped: 0, failed: 0 };
   #isLastSummaryRed = false;
@@ -69,6 +88,8 @@ export class TestCounter {
 
   /** `line` has no control characters and no prefix, and single spaces. */
   push(line: string): void {
+    if (this.#nestedEnd?.test(line) === false) return;
+    this.#nestedEnd = undefined;
     if (concernsRunner(line)) this.#readRunnerLine(line);
     if (tapPattern.test(line)) this.#tap.passed += 1;
     if (skipMarkPattern.test(line)) this.#tap.skipped += 1;
@@ -77,7 +98,11 @@ export class TestCounter {
 
   #readRunnerLine(line: string): void {
     for (const { name, summaryLines = [], skipLines = [], failLines = [], ...row } of ecosystems) {
-      const { progressLine, uncountedLine, failedRunLine, silentFileLine } = row;
+      const { progressLine, uncountedLine, failedRunLine, silentFileLine, passLine, miscountedLine, nestedOutput } =
+        row;
+      if (nestedOutput?.start.test(line)) this.#nestedEnd = nestedOutput.end;
+      if (passLine?.test(line)) increment(this.#passLines, name);
+      if (miscountedLine?.test(line)) increment(this.#miscountedLines, name);
       // A group of tests may be named after the source file that it tests.
       const file = silentFileLine?.exec(line)?.[1];
       if (file !== undefined && isTestFile(file)) this.#silentFiles.push(file);
@@ -87,10 +112,9 @@ export class TestCounter {
       const failedInLine = sumOf(readGroups(failLines, line));
       this.#total = plus(this.#total, { skipped: sumOf(readGroups(skipLines, line)), failed: failedInLine });
       const summary = readGroups(summaryLines, line);
-      const { tests = 0, failed = 0, errors = 0, ...others } = summary ?? {};
-      const skipped = sumOf(others);
-      if (summary) this.add(name, { passed: tests - failed - errors - skipped, skipped, failed: failed + errors });
-      if (failedRunLine?.test(line) ?? failedInLine + failed + errors > 0) this.#isLastSummaryRed = true;
+      const tally = toTally(summary ?? {});
+      if (summary) this.add(name, tally);
+      if (failedRunLine?.test(line) ?? failedInLine + tally.failed > 0) this.#isLastSummaryRed = true;
       else if (failedRunLine === undefined && summary !== null && 'tests' in summary) this.#isLastSummaryRed = false;
     }
   }
@@ -106,8 +130,17 @@ export class TestCounter {
     this.#countedEcosystems.add(ecosystem);
   }
 
+  /** The ecosystems whose tests have run, and have no count so far. */
+  get uncountedEcosystems(): readonly string[] {
+    return [...this.#ecosystems.difference(this.#countedEcosystems)];
+  }
+
   /** Returns null if the output has no known form. */
   end(): TestCount | null {
+    for (const [name, count] of this.#miscountedLines)
+      if (this.#countedEcosystems.has(name)) this.add(name, { passed: -count });
+    for (const [name, passed] of this.#passLines)
+      if (this.uncountedEcosystems.includes(name)) this.add(name, { passed });
     for (const [name, tally] of this.#progress) {
       if (this.#countedEcosystems.has(name)) continue;
       this.add(name, tally);

@@ -180,7 +180,7 @@ export class Shell {
     const renice = hasLowPriority ? lowerPriorityScript : '';
     const processTag = `${tagPrefix}${randomUUID()}`;
     const limits = { ...getRemainingLimits() };
-    const startedAt = awakeTime.now();
+    const [startedAt, startedAtMs] = [awakeTime.now(), Date.now()];
     onEvent({ type: 'started', stage, command });
     const confinedCommand = await sandbox.confine(
       {
@@ -212,6 +212,7 @@ export class Shell {
     const hasLeftServers = exit.type === 'exited' && exit.hasLeftServers === true;
     if (hasLeftServers) this.#servers.add(findProcessTree(processTag));
     if (exit.type === 'interrupted') throw signal.reason;
+    reader.readReports(paths.clone, startedAtMs);
     const { tests, endsInFailure, failureLineCount, summary, excerpt, outputs, skippedScripts } = reader.end();
     this.skippedScripts.push(...skippedScripts);
     // A pipe or `|| true` loses the runner's exit code.

@@ -1,0 +1,7 @@
+# Only the count shows the new failure. The retry confirms it.
+files: { pytest.ini: '', tests/test_a.py: '' }
+change: { a.py: '' }
+onStart:
+  pytest: { exit: 1, output: '1 failed, 4 passed in 0.1s' }
+onChange:
+  pytest: { exit: 1, output: '2 failed, 4 passed in 0.1s' }
