@@ -139,6 +139,8 @@ async function createUvInstall(project: Tree, uvProjects: readonly Tree[]): Prom
       createApplicationCommand('uv sync', strictOption),
       createCommand(project, 'uv sync --frozen', `uv sync --frozen${options}`),
       createApplicationCommand('uv sync --frozen', '--frozen'),
+      // `--frozen` refuses a lock file that lacks the project, as after a renaming. CI's plain `uv sync` updates it.
+      { ...createCommand(project, 'uv sync, which updates uv.lock', `uv sync${options}`), isUnlocked: true },
     ],
     isRepeatedBy: (words) => repeatsUvSync(words, selection, hasExtras),
     isCoveredBy: (commands) => commands.some((words) => repeatsUvSync(words, selection, hasExtras)),
