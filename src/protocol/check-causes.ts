@@ -186,6 +186,11 @@ export const causeTable: Readonly<Record<CheckProblem['code'], CauseRow>> = {
   },
 
   'over-limit': { ...ofChange, isShown: true, brief: 'it exceeds a limit of the peer', problem: (message) => message },
+  'own-tests-skipped': {
+    ...ofChange,
+    brief: 'it skips tests of the change',
+    problem: (command) => `${command} skips tests of this change, and passes no more tests than without it`,
+  },
   // No check has the remaining causes. Whether the work moves depends on the causes of its checks.
   'test-job': {
     ...ofEveryPc,

@@ -23,7 +23,10 @@ export type CheckResult = (typeof CheckResults)[number];
 
 export const leftToCiResults: readonly string[] = ['not-run', 'ci-only', 'untouched'] satisfies CheckResult[];
 
-/** Why a check did not run, or why it may fail without the change. Only append. Each has a row in `check-causes.ts`. */
+/**
+ * Why a check did not run, why it may fail without the change, or why its pass proves too little. Only append. Each has a row
+ * in `check-causes.ts`.
+ */
 export const CheckReasons = [
   'blocked-host',
   'local-service',
@@ -49,6 +52,7 @@ export const CheckReasons = [
   'process-limit',
   'missing-variable',
   'over-limit',
+  'own-tests-skipped',
 ] as const;
 export type CheckReason = (typeof CheckReasons)[number];
 
@@ -64,6 +68,7 @@ export const ProofObstacles = [
   'fails-on-base',
   'too-slow',
   'not-run',
+  'not-confirmed',
 ] as const;
 export type ProofObstacle = (typeof ProofObstacles)[number];
 
@@ -103,7 +108,7 @@ export interface CheckRow {
   readonly step?: string;
   /** One of `CheckResults`, or `newer`. */
   readonly result: string;
-  /** One of `CheckReasons`, or `newer`. A job that has passed has one if some of its steps are left to CI. */
+  /** One of `CheckReasons`, or `newer`. A pass has one if it leaves steps to CI, or skips the change's tests. */
   readonly reason: string | null;
   /** The program for lack of which it has not run, if that is known. Only the details of a result have it. */
   readonly missingProgram?: string;

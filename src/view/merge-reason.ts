@@ -43,6 +43,7 @@ export type ResultWarningType =
   | 'old-failures'
   | 'entry-in-release'
   | 'removed-tests'
+  | 'own-tests-skipped'
   | 'tests-not-run'
   | 'edited-tests'
   | 'work-left-out'

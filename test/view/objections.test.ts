@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { digestOf, digestOfAuthor } from '../../src/protocol/task/commands-digest.ts';
 import { checkIdOf } from '../../src/protocol/task/findings.ts';
 import { chooseNextAnswer, findRetryRun } from '../../src/view/concerns/answers.ts';
+import { hasConcern } from '../../src/view/concerns/concerns.ts';
 import { traceChecks } from '../../src/view/concerns/objections.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { verdictText } from '../../src/view/text/checks/verdict-text.ts';
@@ -28,6 +29,11 @@ const failsOnBase: Result = {
   testProblem: { code: 'fails-on-base', subject: 'npm test' },
   checks: [row('npm test', 'fails-on-base')],
 };
+const skipsOwnTests = (skipped: number): Result => ({
+  verified: null,
+  testProblem: { code: 'own-tests-skipped', subject: 'npm test' },
+  checks: [{ ...row('npm test', 'passed'), reason: 'own-tests-skipped', tests: 4, skipped }],
+});
 const asAuthor = (result: Result): Result => ({ ...result, commandsDigest: digestOfAuthor(command) });
 
 function workOf(...runs: readonly Run[]): Work {
@@ -58,6 +64,18 @@ describe('a rejection', () => {
     ['a removal of tests on that PC', ['desktop', 2, removes], false],
   ])('is answered by %s: %j, %s', (_, run, isAnswered) => {
     expect(listOpen(['desktop', 1, fails], run)).toEqual(isAnswered ? [] : ['rejection']);
+  });
+
+  test.each<[string, string, number, boolean]>([
+    ['skips as many tests', 'desktop', 1, true],
+    ['skips one more, which may be the failed one', 'desktop', 2, false],
+    ['is on another PC', 'laptop', 1, false],
+  ])("is answered by a run without the change's tests that %s: %s, %i, %s", (_, pc, skipped, isAnswered) => {
+    const rejection = { ...fails, checks: [{ ...row('npm test', 'failed'), tests: 3, skipped: 1 }] };
+    const work = workOf(['desktop', 1, rejection], [pc, 2, skipsOwnTests(skipped)]);
+    expect(work.head?.objections).toHaveLength(isAnswered ? 0 : 1);
+    if (isAnswered) expect(work.concerns).toMatchObject([{ level: 'warning', key: 'own-tests-skipped' }]);
+    expect(hasConcern(work.concerns, 'tests-failed')).toBe(skipped > 1);
   });
 
   test("by a linter is answered by that linter's pass, even without tests", () => {

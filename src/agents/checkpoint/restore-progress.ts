@@ -5,6 +5,7 @@ import type { WorkSnapshot } from '../../git/commit/snapshot.ts';
 import { describeWorkProblem, workProblemPrompt } from '../../git/commit/work-problem.ts';
 import { readCommitField } from '../../git/git-queries.ts';
 import { readBranchTip } from '../../git/remote/mirror.ts';
+import { hasPassedChecks } from '../../project/judge/verdict.ts';
 import { areOtherDigests, digestOf } from '../../protocol/task/commands-digest.ts';
 import type { TestCommands } from '../../protocol/task/test-commands.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -50,13 +51,14 @@ export async function restoreProgress(
 
 /** W5: such a pass says nothing about this PC's test commands. */
 function hasPassedOtherCommands({ work }: Progress, own: TestCommands | undefined): boolean {
-  const { type, testCommands } = work?.check.verdict ?? {};
-  return type === 'passed' && areOtherDigests(testCommands && digestOf(testCommands), own && digestOf(own));
+  if (work === null || !hasPassedChecks(work.check.verdict)) return false;
+  const { testCommands } = work.check.verdict;
+  return areOtherDigests(testCommands && digestOf(testCommands), own && digestOf(own));
 }
 
 /** Any other verdict promises nothing, and stays: this PC may be unable to see the failure that another PC has found. */
 async function hasPassedOnOldBase({ work }: Progress, { workspace }: CheckpointPlace, signal: AbortSignal) {
-  if (work?.check.verdict.type !== 'passed') return false;
+  if (work === null || !hasPassedChecks(work.check.verdict)) return false;
   const { branch, commit } = work.check.base;
   return commit !== ((await readBranchTip(workspace.mirror, branch, signal)) ?? commit);
 }

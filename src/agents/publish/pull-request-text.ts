@@ -5,7 +5,7 @@ import { fenceFor, toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import { withWarningOf } from '../../forge/text/warning.ts';
 import type { FilteredFile } from '../../git/commit/checks/filters.ts';
 import { type ExcludedChanges, submodulesFile } from '../../git/commit/workflows.ts';
-import { holdCauseOfVerdict, isChangeAtFault, type Verdict } from '../../project/judge/verdict.ts';
+import { hasPassedChecks, holdCauseOfVerdict, isChangeAtFault, type Verdict } from '../../project/judge/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
 import { existingBranchOf, openObjectionsOf } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -134,9 +134,9 @@ function shortenToFit(parts: readonly string[], room: number): readonly string[]
 
 /** Returns the objections that stay open although the checks pass here (W7). */
 export function listUnansweredObjections({ body }: Task, verdict: Verdict): readonly Pick<Objection, 'type'>[] {
-  const { type, tester, testCommands } = verdict;
+  const { tester, testCommands } = verdict;
   const { rejectedBy = [], awaited = [] } = openObjectionsOf(body) ?? {};
-  if (type !== 'passed' || tester === undefined) return [];
+  if (!hasPassedChecks(verdict) || tester === undefined) return [];
   return [
     ...rejectedBy.filter((peer) => peer !== tester).map(() => ({ type: 'rejection' }) as const),
     ...awaited.filter((id) => !testCommands?.ids.includes(id)).map(() => ({ type: 'wait' }) as const),

@@ -21,9 +21,10 @@ import {
   type Verdict,
 } from '../../project/judge/verdict.ts';
 import { formatWithFolder } from '../../project/pipeline.ts';
+import type { TestProblem } from '../../protocol/causes.ts';
 import { type CheckRow, isNamedWithStep } from '../../protocol/checks.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
-import { addsNoFailure } from '../../protocol/watching/merging.ts';
+import { addsNoFailure, skipsOwnTests } from '../../protocol/watching/merging.ts';
 import { describeObjections, describeRemovedTests, type ResultFindings } from '../../view/concerns/concern-text.ts';
 import { listAlertTexts, listConcerns } from '../../view/concerns/concerns.ts';
 import type { Objection } from '../../view/concerns/objections.ts';
@@ -35,6 +36,7 @@ import {
   oldTestsPassText,
   type ProofFacts,
   proofText,
+  skippedTestsSuffix,
 } from '../../view/text/checks/check-text.ts';
 import {
   type Audience,
@@ -62,12 +64,14 @@ const describeTally = ({ passed, skipped }: Tally): string =>
 const describeTestCounts = ({ before, after }: NonNullable<Verdict['testCounts']>): string =>
   `${describeTally(after)}, instead of ${describeTally(before)}`;
 
+const isAboutCounts = ({ code }: TestProblem): boolean => code === 'removed' || code === 'own-tests-skipped';
+
 /** Returns why the change is not verified, or null if the reason is unknown. */
 export function unverifiedReasonOf(
   { type, problem, failures, reason, missingProgram, untestedPaths, testCounts }: Verdict,
   pcDescription?: string,
 ): string | null {
-  if (problem?.code === 'removed' && testCounts)
+  if (problem && isAboutCounts(problem) && testCounts)
     return `${testProblemText(problem)}: ${describeTestCounts(testCounts)}`;
   if (problem !== null) return testProblemText(problem, pcDescription, missingProgram);
   if (type !== 'failed') return untestedPaths ? `the tests pass, but ${reason}` : reason;
@@ -85,7 +89,7 @@ function describePassedChecks({ checks }: Verdict): string {
 
 export const describeVerdict = (verdict: Verdict): string =>
   verdict.type === 'passed'
-    ? `verified: ${describePassedChecks(verdict)} passed`
+    ? `verified: ${describePassedChecks(verdict)} passed${skippedTestsSuffix(toCheckRows(verdict))}`
     : `not verified: ${unverifiedReasonOf(verdict) ?? 'the reason is unknown'}`;
 
 /** Advises `--with` for the repositories that the checks seem to lack. Returns null if there are none. */
@@ -180,7 +184,7 @@ const listGaps = ({
   problem,
   testCounts,
 }: Verdict): readonly string[] => [
-  ...(testCounts && problem?.code !== 'removed' ? [`Tests: ${describeTestCounts(testCounts)}.`] : []),
+  ...(testCounts && !(problem && isAboutCounts(problem)) ? [`Tests: ${describeTestCounts(testCounts)}.`] : []),
   ...missingBrowsers.map((text) => `The checks ran without ${text}.`),
   ...namePaths('The sandbox also blocked', incidentalHosts),
   ...namePaths('No test covers', untestedPaths.length > 1 ? untestedPaths : []),
@@ -258,6 +262,9 @@ const acceptFailuresText =
 const acceptRemovalText =
   'The tests that still run pass. A `/peer merge` accepts the loss of the others, if the mesh watches this repository.';
 
+const acceptSkipsText =
+  'A skipped test proves nothing, so this change is not merged automatically. A `/peer merge` accepts that, if the mesh watches this repository.';
+
 /** What the agent's work lacks, as a result has it. */
 export type OmissionFindings = Pick<ResultFindings, 'incomplete' | 'details'>;
 
@@ -290,7 +297,7 @@ export function formatVerdictSection(
   const contested = objections.length > 0 && `Not verified yet. ${describeObjections(objections)}`;
   const heading =
     type === 'passed' && !contested
-      ? [commits ? `Verified: ${commits}.` : 'Verified.']
+      ? [`Verified${commits ? `: ${commits}` : ''}${skippedTestsSuffix(rows)}.`]
       : [contested || unverified, commits && `Checked: ${commits}.`];
   const notes = [
     describeEnvironment(environment),
@@ -318,6 +325,7 @@ export function formatVerdictSection(
     ),
     ...describeSettings(verdict, 'forge'),
     ...(output.length === 0 ? [] : ['<details><summary>Output</summary>', ...output, '</details>']),
+    skipsOwnTests(findings) && acceptSkipsText,
     !mustPass && addsNoFailure(findings) && acceptFailuresText,
     verdict.removedTests && listWaitingChecks(verdict).length > 0 && describeRemovedTests(toFindings(verdict)),
     verdict.removedTests && !hasEarlierResults && acceptRemovalText,

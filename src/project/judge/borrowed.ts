@@ -7,7 +7,14 @@ import { findStep, hasPassed, type StepResult } from '../results.ts';
 import { type BorrowedCommand, testCommandIdOf } from '../settings.ts';
 import { hasRunTests } from './step.ts';
 import { countOf, type SuiteInput, type SuiteJudgement, stepsOf } from './suite.ts';
-import { type BorrowedCheck, blamesChange, type CheckReport, toProblemSubject, type Verdict } from './verdict.ts';
+import {
+  type BorrowedCheck,
+  blamesChange,
+  type CheckReport,
+  hasPassedChecks,
+  toProblemSubject,
+  type Verdict,
+} from './verdict.ts';
 
 export const skippedTestsCode = 'skipped-tests';
 
@@ -77,7 +84,7 @@ export function withBorrowedChecks(
   if (waiting.length > 0) return toWaitingVerdict({ ...verdict, borrowedChecks }, waiting);
   // Tests that have skipped themselves leave a pass, which proves nothing.
   const unproven = borrowedChecks.find(({ outcome }) => outcome !== 'passed');
-  if (verdict.type !== 'passed' || unproven === undefined) return { ...verdict, borrowedChecks };
+  if (!hasPassedChecks(verdict) || unproven === undefined) return { ...verdict, borrowedChecks };
   const problem = { code: skippedTestsCode, subject: toProblemSubject(unproven.name) };
   return { ...verdict, borrowedChecks, type: 'not-run', problem };
 }

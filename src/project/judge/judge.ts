@@ -1,4 +1,7 @@
-/** "Verified" means: the named tests passed on the merge, no fewer than before, and nothing else newly failed. */
+/**
+ * "Verified" means: the named tests passed on the merge, no fewer than before, the change's own tests were not all skipped, and
+ * nothing else newly failed.
+ */
 import { pluralize } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import { findCauseRow } from '../../protocol/check-causes.ts';
@@ -19,6 +22,7 @@ import { listDownloadRows, withBrowserLacks } from './browsers.ts';
 import { listEnvironment } from './environment.ts';
 import { findUncountedTestFiles } from './new-tests.ts';
 import { collectOldFailures, listFailingOnBoth } from './old-failures.ts';
+import { findSkipProblem, withSkippedOwnTests } from './skipped-tests.ts';
 import { type Judgement, judgeStep } from './step.ts';
 import {
   compareCounts,
@@ -44,7 +48,7 @@ export interface JudgeInput extends SuiteInput {
 
 export function judge(input: JudgeInput): Verdict {
   const { pipeline, change, focusedFiles = [] } = input;
-  const suites = pipeline.suites.map((suite) => judgeSuite(suite, input));
+  const suites = pipeline.suites.map((suite) => withSkippedOwnTests(judgeSuite(suite, input), input));
   const strategies = suites.flatMap(({ suite, strategy }) => [...suite.primaryStrategy, ...strategy]);
   const decideOn = (some: readonly SuiteJudgement[]): Verdict =>
     withBrowserLacks(decide(some, input), stepIdsOf(strategies), input);
@@ -145,15 +149,16 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   const hold = failedHold ?? removal?.hold ?? holds[0];
   if (pipeline.problem !== null && removal === undefined)
     return createVerdict(hold?.type ?? 'not-run', { problem: pipeline.problem });
+  // Later steps have run without what the limit has kept from them, so their failures say nothing.
+  const limit = listSteps(change)
+    .map((step) => judgeStep(step, input).cause)
+    .find((one) => one?.code === 'over-limit');
+  if (limit !== undefined && removal === undefined) return createVerdict('not-run', { problem: limit });
   if (hold !== undefined) {
     const isAcceptable = pipeline.problem === null && holds.every((one) => one.removedTests);
     const total = holds.reduce((sum, one) => sum + (one.removedTests ?? 0), 0);
     return createVerdict(hold.type, { ...hold, removedTests: isAcceptable ? total : undefined });
   }
-  const limit = listSteps(change)
-    .map((step) => judgeStep(step, input).cause)
-    .find((one) => one?.code === 'over-limit');
-  if (limit !== undefined) return createVerdict('not-run', { problem: limit });
   const setupHost = findBlockedSetup(input);
   if (setupHost !== null) return createVerdict('not-run', { problem: setupHost });
   const passedIds = suites.filter((one) => one.hasPassed).map(({ suite }) => suite.id);
@@ -183,6 +188,8 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   if (skippedInstall !== undefined) return createVerdict('not-run', { reason: describeSkippedInstall(skippedInstall) });
   if (pipeline.jobs.some((job) => lacksDependencyProof(job, input)))
     return createVerdict('not-run', { reason: 'the tests could not run with only the packages that CI installs' });
+  const unrun = judgeUnrunFiles(input);
+  const problem = unrun.problem === null ? findSkipProblem(suites) : undefined;
   const leftRuns = suites.flatMap(({ suite, strategy }) =>
     strategy === suite.primaryStrategy ? [] : suite.fallbackStrategy.filter((run) => isLeftToCi(run, input)),
   );
@@ -192,7 +199,8 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   );
   const failingOnBoth = listFailingOnBoth(stepsOf(replaced, change), input.start);
   return {
-    ...judgeUnrunFiles(input),
+    ...unrun,
+    ...(problem && { type: 'not-run', problem }),
     ...(testsLeftToCi.length > 0 && { testsLeftToCi }),
     ...(failingOnBoth.length > 0 && { failingOnBoth }),
   };

@@ -8,7 +8,7 @@ import { hasPassed, listFailedBuilds, type Results, runsTests, type StepResult }
 import { bareLinesOf } from './failures.ts';
 import { isBlamed, isFailedDownload, judgeStep } from './step.ts';
 import { chooseStrategy, hasLostCount, type SuiteInput, skipsMore, stepsOf } from './suite.ts';
-import { toProblemSubject, type Verdict } from './verdict.ts';
+import { hasPassedChecks, toProblemSubject, type Verdict } from './verdict.ts';
 
 type Outcome = Omit<NonNullable<Verdict['oldTests']>, 'paths'>;
 const noFailure: Outcome = { result: 'pass', failureLines: [] };
@@ -56,7 +56,7 @@ export function judgeOldTests(strategy: readonly TestRun[], old: Results, input:
  * command may be `true`. It must then show that it has run tests.
  */
 export function requireCount(verdict: Verdict, input: SuiteInput): Verdict {
-  if (verdict.type !== 'passed' || !needsApproval(verdict.oldTests?.result)) return verdict;
+  if (!hasPassedChecks(verdict) || !needsApproval(verdict.oldTests?.result)) return verdict;
   const [uncounted] = input.pipeline.suites
     .map((suite) => stepsOf(chooseStrategy(suite, input), input.change))
     .filter((steps) => steps.every(({ tests }) => tests === null))

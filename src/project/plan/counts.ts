@@ -1,4 +1,13 @@
-import { chooseStrategy, countBefore, countOf, hidesLostTests, skipsMore, stepsOf } from '../judge/suite.ts';
+import { listOtherTestRuns, skipsNewTests } from '../judge/skipped-tests.ts';
+import {
+  chooseStrategy,
+  countBefore,
+  countOf,
+  hidesLostTests,
+  listCountsBefore,
+  skipsMore,
+  stepsOf,
+} from '../judge/suite.ts';
 import { jobsOf, type Pipeline, type Suite, stepIdsOf, usualStrategyOf } from '../pipeline.ts';
 import { findStep } from '../results.ts';
 import { hasAnyStep, toCount } from './jobs.ts';
@@ -9,13 +18,26 @@ import type { PlannedJob, PlanState } from './state.ts';
  * tests, and skips no more. All suites of one job are counted in the same working copy.
  */
 export function planCounts(state: PlanState, moreIds: readonly string[]): readonly PlannedJob[] {
-  const ids = [...state.pipeline.suites.flatMap((suite) => listUncountedIds(suite, state)), ...moreIds];
+  const ids = [
+    ...state.pipeline.suites.flatMap((suite) => listUncountedIds(suite, state)),
+    ...listWitnessIds(state),
+    ...moreIds,
+  ];
   return state.basePipeline.jobs.filter((job) => hasAnyStep(job, ids)).map((job) => toCount(job, ids));
 }
 
 /** The steps whose count on the base commit a change's verdict needs, unless its tests fail. */
 export const listCountedIds = ({ suites }: Pipeline): readonly string[] =>
   stepIdsOf(suites.flatMap((suite) => [...usualStrategyOf(suite), ...(suite.standIn ? [suite.standIn] : [])]));
+
+/** The tests of other jobs that may have run what a suite has skipped. Only their counts on the base commit can show that. */
+const listWitnessIds = (state: PlanState): readonly string[] =>
+  state.pipeline.suites
+    .map((suite) => chooseStrategy(suite, state))
+    .filter((strategy) => skipsNewTests(strategy, state))
+    .flatMap((strategy) => listOtherTestRuns(strategy, state))
+    .filter((run) => listCountsBefore([run], state).includes(undefined))
+    .flatMap(({ stepIds }) => stepIds);
 
 function listUncountedIds(suite: Suite, state: PlanState): readonly string[] {
   const { basePipeline, change, start, counts, edits, mustPass } = state;

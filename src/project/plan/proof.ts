@@ -5,7 +5,7 @@ import { isChangeLog } from '../../git/workspace/merging/change-log.ts';
 import { isDocument } from '../../git/workspace/review-order.ts';
 import { describeFirstError } from '../judge/failures.ts';
 import { isOwnFailure } from '../judge/old-tests.ts';
-import { chooseStrategies, countBefore, countOf, stepsOf } from '../judge/suite.ts';
+import { chooseStrategies, countBefore, countOf, skipsMore, stepsOf } from '../judge/suite.ts';
 import type { Verdict } from '../judge/verdict.ts';
 import { isUnaffectedBy, jobsOf, stepIdsOf } from '../pipeline.ts';
 import { findStep, isTimeout, type Results, type StepResult } from '../results.ts';
@@ -66,6 +66,7 @@ export function planProof(whole: PlanState, mayPass: boolean): Finding & { reado
   const failed = steps.find(provesChange);
   if (failed?.type !== 'failed') return steps.some(isTimeout) ? { whyNoProof: 'too-slow' } : judgePass(results, state);
 
+  if (mayBeSkipped(failed, state)) return { whyNoProof: 'not-confirmed' };
   // An old test may be the one that fails.
   const unknownIds = testIds.filter((id) => baseEndings[id] === undefined);
   const proofError = describeFirstError(failed.failure);
@@ -74,9 +75,22 @@ export function planProof(whole: PlanState, mayPass: boolean): Finding & { reado
   return { whyNoProof: 'not-run', runs: jobs.map((job) => toCount(job, unknownIds)) };
 }
 
+/**
+ * Whether the failure on the old code may be that of a file whose tests the change's run has skipped: such a file fails as soon
+ * as it imports something new. Its skipped tests are then missing from the count.
+ */
+function mayBeSkipped({ id, tests }: StepResult, state: PlanState): boolean {
+  const skipped = findStep(state.change, id)?.tests?.skipped ?? 0;
+  return (tests?.skipped ?? 0) < skipped && !haveNewTestsRun(state);
+}
+
+/** Whether the counts show that the change has added tests, and that none of those was skipped. */
+const haveNewTestsRun = (state: PlanState): boolean =>
+  countNewTests(state) > 0 && !skipsMore(chooseStrategies(state), state);
+
 /** No test has failed on the old code. That says something only if the new tests were among those that ran. */
 function judgePass(results: Results, state: PlanState): Finding {
-  const { changedPaths, addedTestFiles, edits } = state;
+  const { changedPaths, edits } = state;
   // A new test does not run there if only the change's manifest names it.
   const editsManifest = changedPaths.some((path) =>
     ecosystems.some(({ markerFilePattern }) => markerFilePattern.test(basename(path))),
@@ -85,10 +99,8 @@ function judgePass(results: Results, state: PlanState): Finding {
     const step = findStep(results, id);
     return step?.type === 'passed' && (tests?.passed ? (step.tests?.passed ?? 0) >= tests.passed : !editsManifest);
   });
-  // New files that add nothing to the count may belong to another command, such as that of the browser tests.
-  const addsNothing =
-    countNewTests(state) <= 0 && listKeptTestPaths(state).every((path) => addedTestFiles.includes(path));
-  if (!haveAllPassed || addsNothing) return { whyNoProof: 'not-run' };
+  if (!haveAllPassed) return { whyNoProof: 'not-run' };
   if (edits.mayHideTests) return { whyNoProof: 'inseparable' };
-  return { proof: 'passes-without', ...(countNewTests(state) > 0 && { addsTests: true }) };
+  // A test that adds nothing to the count may be skipped, or belong to another command, such as that of the browser tests.
+  return haveNewTestsRun(state) ? { proof: 'passes-without', addsTests: true } : { whyNoProof: 'not-confirmed' };
 }

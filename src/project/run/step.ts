@@ -4,11 +4,11 @@ import { randomUUID } from 'node:crypto';
 import { join, posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { shellQuote } from '../../base/console-text.ts';
-import { enforceLimit, type LimitName } from '../../base/evidence-limits.ts';
+import { enforceLimit, LimitError, orLimitError } from '../../base/evidence-limits.ts';
 import { readWholeFile } from '../../base/files/regular-file.ts';
 import { createCommand, type TestSuite } from '../../ecosystems/ecosystem.ts';
 import type { CommandStep, Job, RunnerValues, ScriptStep, Step, Variables } from '../pipeline.ts';
-import type { CommandStage, StepResult } from '../results.ts';
+import { type CommandFailure, type CommandStage, type StepResult, toLimitCause } from '../results.ts';
 import { namesService } from '../service-kinds.ts';
 import type { Checkout } from './checkouts/checkout.ts';
 import { decidesTests, guardLine, listRestoreLines, watchFiles } from './rewrites.ts';
@@ -86,7 +86,9 @@ export class StepRunner {
     if (role === 'test') await this.restoreSources(deadline);
     const ended =
       step.type === 'command' ? this.#runCommand(step, deadline) : this.#runScript(step, deadline, keepsSources);
-    const result = { id, name, folder, role, tests: null, ...(await ended) };
+    const ending = await orLimitError<Awaited<typeof ended>>(ended);
+    const outcome = ending instanceof LimitError ? toLimitFailure(step, ending) : ending;
+    const result = { id, name, folder, role, tests: null, ...outcome };
     this.#previousStep = step;
     return result;
   }
@@ -220,11 +222,15 @@ export class StepRunner {
     const line = keepsSources ? guardLine(plainLine, stepDir, lentPaths) : plainLine;
     const command = { name: step.name, line, folder: '', program: null };
     const { failure, tests, outputs } = await checkout.shell.runCheck(stages[step.role], command, deadline, true);
-    const read = async (name: string, limit?: LimitName) =>
-      (await readWholeFile(checkout.tree.clone, join(folder, name), limit)) ?? '';
-    this.#env = { ...this.#env, ...parseVariables(await read('ENV', 'stepValue')) };
+    const read = async (name: string) => (await readWholeFile(checkout.tree.clone, join(folder, name))) ?? '';
+    const readForLaterSteps = async (name: string): Promise<string> => {
+      const text = await read(name);
+      enforceLimit('stepValue', Buffer.byteLength(text), `GITHUB_${name} of ${step.name}`);
+      return text;
+    };
+    this.#env = { ...this.#env, ...parseVariables(await readForLaterSteps('ENV')) };
     this.#pathDirs = [
-      ...(await read('PATH', 'stepValue')).split(/\r?\n/).filter(Boolean).toReversed(),
+      ...(await readForLaterSteps('PATH')).split(/\r?\n/).filter(Boolean).toReversed(),
       ...this.#pathDirs,
     ];
     report(failure === null ? 'success' : 'failure', { ...outputs, ...parseVariables(await read('OUTPUT')) });
@@ -302,6 +308,28 @@ export class StepRunner {
       `exec env -- ${quoteAll(...words)}${step.isBackground ? ' &' : ''}`,
     ].join('\n');
   }
+}
+
+/** The step fails, and not the attempt: a new attempt would meet the same limit. */
+function toLimitFailure({ name, role }: Step, error: LimitError) {
+  const failure: CommandFailure = {
+    stage: stages[role],
+    command: name,
+    exitDescription: 'exceeds a limit of the peer',
+    exitCode: null,
+    exceededLimit: toLimitCause(error),
+    tail: error.message,
+    summary: {
+      failureLines: new Map(),
+      errors: [error.message],
+      digest: '',
+      hasLocation: false,
+      hasFailedDownload: false,
+    },
+    obstacle: null,
+    missingRoute: null,
+  };
+  return { type: 'failed', failure } as const;
 }
 
 function toPassed({ role }: Step, tests: CommandResult['tests'], paths: readonly string[]) {

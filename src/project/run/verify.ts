@@ -6,7 +6,7 @@ import type { IdleCoresMeter } from '../../base/systems/idle-cores.ts';
 import { findInstallInputs } from '../../ecosystems/install-inputs.ts';
 import { ecosystems, isTestFile, mayHoldTests } from '../../ecosystems/table.ts';
 import { awakeTime } from '../../sandbox/limits/awake-clock.ts';
-import { blamesChange, type Verdict } from '../judge/verdict.ts';
+import { blamesChange, hasPassedChecks, type Verdict } from '../judge/verdict.ts';
 import { jobsOf, withDependencyJobs } from '../pipeline.ts';
 import { learnDuration } from '../plan/allowance.ts';
 import { listCountedIds } from '../plan/counts.ts';
@@ -74,7 +74,7 @@ export async function verifyChange(request: VerifyRequest): Promise<Verdict> {
   checkouts.discardEarlierInstalls();
   start.forgetRuns([...pipeline.jobs, ...change.pipeline.jobs]);
   const second = await verify({ rehearsal: null });
-  const hasHelped = second.verdict.type === 'passed' || listLackingJobs(second.runs).length === 0;
+  const hasHelped = hasPassedChecks(second.verdict) || listLackingJobs(second.runs).length === 0;
   start.memory.reinstallBackoff = hasHelped ? undefined : extendBackoff(start.memory.reinstallBackoff, Date.now());
   return second.verdict;
 }
@@ -86,7 +86,7 @@ interface Outcome {
 
 /** Many repositories have a job of CI that lacks a program. That is worth an install only if it costs the verdict. */
 const needsReinstall = ({ verdict, runs }: Outcome, { memory }: StartingCommit): boolean =>
-  verdict.type !== 'passed' && !blamesChange(verdict) && shouldReinstall(runs, memory.reinstallBackoff, Date.now());
+  !hasPassedChecks(verdict) && !blamesChange(verdict) && shouldReinstall(runs, memory.reinstallBackoff, Date.now());
 
 /** The old tests share the change's install, unless that may read a file that differs. A `setup` command may read any. */
 async function openOldTests({ checkouts, change, edits, withoutEdits }: VerifyRequest): Promise<Target> {
@@ -133,7 +133,7 @@ class Verification {
     for (const job of input.pipeline.jobs) {
       const [news, result] = [learnDuration(job, input), collectResult(job, input)];
       if (news !== null) start.remember(job, news);
-      if (result && conclusion.verdict.type === 'passed') start.rememberCounts(job, result, treeHash);
+      if (result && hasPassedChecks(conclusion.verdict)) start.rememberCounts(job, result, treeHash);
     }
     for (const id of conclusion.failedSuiteIds) failedSuiteIds.add(id);
     return { verdict: conclusion.verdict, runs: { change: Object.fromEntries(this.#failures), start: start.results } };

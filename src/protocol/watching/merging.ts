@@ -52,11 +52,13 @@ interface Findings {
  * - `failed`: a check fails because of the change.
  * - `red-base`: the checks fail without the change too.
  * - `removed`: fewer tests pass than without the change.
+ * - `skipped`: the checks pass, but they have skipped the change's own tests.
  * - `waiting`: another PC must run its test command.
  * - `no-result`: the tests could not run, or prove nothing. `check-causes.ts` has the causes.
  * - `no-tests`: there are no tests for the change, or no check has run.
  */
-export type ResultClass = 'passed' | 'failed' | 'red-base' | 'removed' | 'waiting' | 'no-result' | 'no-tests';
+export type ResultClass =
+  'passed' | 'failed' | 'red-base' | 'removed' | 'skipped' | 'waiting' | 'no-result' | 'no-tests';
 
 export function classifyResult(findings: Findings | null | undefined): ResultClass {
   const { verified, testProblem, checks = [] } = findings ?? {};
@@ -64,17 +66,26 @@ export function classifyResult(findings: Findings | null | undefined): ResultCla
   if (testProblem?.code === awaitsAuthorCode) return 'waiting';
   if (testProblem?.code === 'removed' || checks.some(({ result }) => result === 'removed')) return 'removed';
   if (typeof verified === 'boolean') return verified ? 'passed' : 'red-base';
+  if (testProblem?.code === 'own-tests-skipped') return 'skipped';
   return !testProblem || testProblem.code === 'no-tests' ? 'no-tests' : 'no-result';
 }
 
 /** Removed tests count too: another PC could only hide them. */
 export const isChangeBlamed = (type: ResultClass): boolean => type === 'failed' || type === 'removed';
 
+/** Whether the checks work on the PC, and have found nothing against the change. */
+export const haveChecksPassed = (type: ResultClass): boolean => type === 'passed' || type === 'skipped';
+
+/** Whether a check has skipped the change's own tests. The result may name a graver problem. */
+export const skipsOwnTests = ({ checks = [] }: Findings): boolean =>
+  checks.some(({ reason }) => reason === 'own-tests-skipped');
+
 const holdCauses: Readonly<Record<ResultClass, HoldCause | null>> = {
   passed: null,
   failed: 'change',
   'red-base': 'base',
   removed: 'removed',
+  skipped: null,
   waiting: 'author',
   'no-result': null,
   'no-tests': null,

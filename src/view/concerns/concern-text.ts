@@ -94,6 +94,8 @@ export function describeOverruled(results: readonly ResultFindings[]): string {
     .join(' ');
 }
 
+export const skippedTestsText = 'Tests of this change were skipped, and no more tests pass than without the change.';
+
 export const untestedText = 'The mesh could not run the tests, and no CI has tested the change.';
 
 const omissionTexts: Readonly<Record<OmissionKind, (names: string) => string>> = {

@@ -4,7 +4,13 @@
  * and `decideMerge` says when a warning counts as accepted.
  */
 import { needsApproval } from '../../protocol/checks.ts';
-import { addsNoFailure, classifyResult, findHoldCause, hasOldFailures } from '../../protocol/watching/merging.ts';
+import {
+  addsNoFailure,
+  classifyResult,
+  findHoldCause,
+  hasOldFailures,
+  skipsOwnTests,
+} from '../../protocol/watching/merging.ts';
 import type { ResultWarningType } from '../merge-reason.ts';
 import {
   describeEditedTests,
@@ -17,6 +23,7 @@ import {
   describeRemovedTests,
   listNoteTexts,
   type ResultFindings,
+  skippedTestsText,
   untestedText,
 } from './concern-text.ts';
 import type { Objection } from './objections.ts';
@@ -69,6 +76,7 @@ export function listConcerns(input: ConcernInput): readonly Concern[] {
     ['open-objection', isContested && describeObjections(objections)],
     ['request-ignored', describeOverruled(results)],
     ['removed-tests', removesTests && describeRemovedTests(head)],
+    ['own-tests-skipped', head && skipsOwnTests(head) && skippedTestsText],
     ['work-left-out', incomplete.length > 0 && describeLeftOut(incomplete)],
     ['edited-tests', withOldTests && needsApproval(withOldTests.oldTests) && describeEditedTests(withOldTests)],
     ['old-failures', head && hasOldFailures(head) && describeOldFailures(head)],
@@ -95,6 +103,7 @@ const verdictKeys: readonly Concern['key'][] = [
   'tests-failed',
   'open-objection',
   'removed-tests',
+  'own-tests-skipped',
   'old-failures',
   'tests-not-run',
 ];

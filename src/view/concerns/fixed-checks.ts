@@ -29,6 +29,17 @@ export function isFixedBy(step: TaskJson, later: TaskJson | null, steps: readonl
   });
 }
 
+/**
+ * Whether `later` has skipped the change's own tests, and answers the failure in `step` as a pass would. It does not if a check
+ * skips more tests than it did then, because the test that has failed may be among those.
+ */
+export function isFixedDespiteSkips({ result }: TaskJson, later: TaskJson): boolean {
+  const isCounted = (row: CheckRow): boolean => (row.tests ?? row.skipped ?? result?.failedTests) !== undefined;
+  const skipsMore = ({ command, skipped = 0 }: CheckRow): boolean =>
+    result?.checks?.some((row) => row.command === command && isCounted(row) && (row.skipped ?? 0) < skipped) === true;
+  return classifyResult(later.result) === 'skipped' && !later.result?.checks?.some(skipsMore);
+}
+
 /** A result that is short of room lists a harmless check only after all that have failed. */
 const mayOmitFailures = ({ result }: TaskJson): boolean =>
   result?.omittedChecks !== undefined && !result.checks?.some((check) => harmlessResults.includes(check.result));

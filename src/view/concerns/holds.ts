@@ -1,7 +1,7 @@
 import { parsePullKey } from '../../protocol/values/task-key.ts';
 import { classifyResult, isChangeBlamed } from '../../protocol/watching/merging.ts';
 import type { TaskJson } from '../task-json.ts';
-import { isFixedBy } from './fixed-checks.ts';
+import { isFixedBy, isFixedDespiteSkips } from './fixed-checks.ts';
 import { type Head, hasRunChecks, holdCauseOf } from './head.ts';
 
 /** The steps of a piece of work, oldest first, and its newest commit. */
@@ -10,8 +10,11 @@ interface History {
   readonly head: Head | null;
 }
 
+/** The steps whose failures no later pass has answered. */
 const listSinceVerified = ({ steps }: History): readonly TaskJson[] =>
-  steps.slice(steps.findLastIndex(({ result }) => result?.verified) + 1);
+  steps
+    .slice(steps.findLastIndex(({ result }) => result?.verified) + 1)
+    .filter((step, index, open) => !open.slice(index + 1).some((later) => isFixedDespiteSkips(step, later)));
 
 /** Whether the test results block the merge. An earlier commit's failure blocks until a later result shows a fix. */
 export function isHeld(work: History | null): boolean {

@@ -26,7 +26,7 @@ const isByAuthor = ({ result }: TaskJson, waiting: TaskJson): boolean =>
 function countsAgain(step: TaskJson, waiting: TaskJson): boolean {
   const { result } = step;
   if (result === null || result.commit === waiting.result?.commit || isByAuthor(step, waiting)) return false;
-  return ['passed', 'removed', 'waiting'].includes(classifyResult(result));
+  return ['passed', 'skipped', 'removed', 'waiting'].includes(classifyResult(result));
 }
 
 function withRemovalOf({ result: waiting }: TaskJson, step: TaskJson): TaskJson {

@@ -12,10 +12,16 @@
  */
 import { digestOf, digestOfAuthor } from '../../protocol/task/commands-digest.ts';
 import { isRecheck, recheckedHeadOf } from '../../protocol/values/task-key.ts';
-import { addsNoFailure, classifyResult, findHoldCause, isConclusive } from '../../protocol/watching/merging.ts';
+import {
+  addsNoFailure,
+  classifyResult,
+  findHoldCause,
+  haveChecksPassed,
+  isConclusive,
+} from '../../protocol/watching/merging.ts';
 import { hasMovedWork } from '../attempts.ts';
 import type { TaskJson } from '../task-json.ts';
-import { isFixedBesideWait, isFixedBy } from './fixed-checks.ts';
+import { isFixedBesideWait, isFixedBy, isFixedDespiteSkips } from './fixed-checks.ts';
 
 export type Objection = {
   /** The step whose result has raised it. */
@@ -103,7 +109,7 @@ export function showsFix(step: TaskJson, rejection: TaskJson, results: readonly 
   if (result === null) return false;
   const type = classifyResult(result);
   if (type === 'failed') return false;
-  if (type === 'passed' || addsNoFailure(result)) return true;
+  if (type === 'passed' || addsNoFailure(result) || isFixedDespiteSkips(rejection, step)) return true;
   return isFixedBy(rejection, step, results) || isFixedBesideWait(rejection, step);
 }
 
@@ -117,8 +123,10 @@ function answersWait(step: TaskJson, { step: waiting, command }: Extract<Objecti
     // An older release does not say whose verdict moved work has.
     waiting.attempts.some(hasMovedWork) ? undefined : digestOfTester(waiting),
   ];
-  // Tests that the change removes have a warning of their own.
-  const hasPassed = step.result.verified || (isConclusive(step.result) && step.result.removedTests !== undefined);
+  // Tests that the change removes or skips have a warning of their own.
+  const hasPassed =
+    haveChecksPassed(classifyResult(step.result)) ||
+    (isConclusive(step.result) && step.result.removedTests !== undefined);
   return hasPassed && sameDigests.includes(digest);
 }
 

@@ -2,7 +2,7 @@
 
 import { describe, expect, test, vi } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
-import { OldTestResults } from '../../../src/protocol/checks.ts';
+import { OldTestResults, packCheck } from '../../../src/protocol/checks.ts';
 import { cancelOverruledEvent } from '../../../src/protocol/task/overruled.ts';
 import { branch, startWithPull as start } from './open-pull.ts';
 
@@ -132,6 +132,34 @@ describe('the merge', () => {
     await mesh.say('/peer merge');
     expect(await mesh.reason()).toBe('merged');
   });
+
+  test.each([
+    ['`--auto-merge`', true],
+    ['an earlier `/peer merge`', false],
+  ])(
+    "does not follow %s if the recheck skips the change's tests, until a person accepts that",
+    async (_, isAutomatic) => {
+      await using mesh = await start({}, isAutomatic);
+      mesh.passCi();
+      mesh.push('main');
+      if (!isAutomatic) await mesh.say('/peer merge');
+      expect(await mesh.reason()).toBe('rechecking');
+      await mesh.clock.pass(1_000);
+      mesh.endStep({
+        verified: null,
+        testProblem: { code: 'own-tests-skipped', subject: 'pytest' },
+        checks: [packCheck('pytest', 'passed', 'own-tests-skipped')],
+      });
+      expect([await mesh.reason(), mesh.openStep(), mesh.pull().draft]).toEqual([
+        'own-tests-skipped',
+        undefined,
+        false,
+      ]);
+      expect(mesh.notices().at(-1)).toContain('Tests of this change were skipped');
+      await mesh.say('/peer merge');
+      expect(await mesh.reason()).toBe('merged');
+    },
+  );
 
   test('gives up its turn if the forge accepts an update and does nothing, and asks again later', async () => {
     await using mesh = await start({ isStrict: true });

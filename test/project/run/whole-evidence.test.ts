@@ -43,12 +43,18 @@ test('a condition sees the outputs of a step that has written a long one', async
 });
 
 test.each([
-  ['an output', longOutput, `! grep \${{ steps.files.outputs.all }} a.c`],
-  ['variables', `printf 'ALL=%0200000d\\n' 0 >> $GITHUB_ENV`, '! grep bad a.c'],
-])('a step that would get %s above the limit is refused', async (_, first, second) => {
-  await expect(verify(withSteps(first, second), change)).rejects.toThrow(
-    'limit of 100 KiB for the variables or one output that a step of CI gets from another',
-  );
+  ['all', longOutput, `! grep \${{ steps.files.outputs.all }} a.c`],
+  ['GITHUB_ENV of Export', { name: 'Export', run: `printf 'ALL=%0200000d\\n' 0 >> $GITHUB_ENV` }, '! grep good a.c'],
+])('the verdict names %s, which is too large for the next step', async (subject, first, second) => {
+  expect(await verify(withSteps(first, second), change)).toMatchObject({
+    type: 'not-run',
+    problem: {
+      code: 'over-limit',
+      subject: expect.stringContaining(
+        `${subject} exceeds the limit of 100 KiB for the variables or one output that a step of CI gets from another`,
+      ),
+    },
+  });
 });
 
 test('a failed test behind the prefix of a monorepo tool has its name', async () => {

@@ -4,6 +4,7 @@ import type { FetchResult } from '../../../git/workspace/workspace-context.ts';
 import { toRecheckReport, toTestReport } from '../../../project/judge/retest.ts';
 import {
   createVerdict,
+  hasPassedChecks,
   isChangeAtFault,
   listWaitingChecks,
   toVerifiedFlag,
@@ -127,7 +128,7 @@ export class Delivery {
     const verdict = await checkMerge(context, commit);
     if (isChangeAtFault(verdict)) return { type: 'needs-agent', failures: buildFixTestsPrompt(verdict) };
     const movesLikeRecheck = isRetest(job.task.body);
-    const isSettled = verdict.type === 'passed' || movesLikeRecheck || listWaitingChecks(verdict).length > 0;
+    const isSettled = hasPassedChecks(verdict) || movesLikeRecheck || listWaitingChecks(verdict).length > 0;
     if (!isSettled) return { type: 'needs-agent' };
     const refusal = refuseIfWeaker(verdict, job);
     if (refusal !== null) return refusal;

@@ -1,4 +1,4 @@
-import { limitList } from '../../../base/console-text.ts';
+import { limitList, pluralize } from '../../../base/console-text.ts';
 import { inlineCode } from '../../../base/lines.ts';
 import { findCauseRow } from '../../../protocol/check-causes.ts';
 import {
@@ -36,6 +36,7 @@ export function checkResultText(row: Omit<CheckRow, 'command'>): string {
   const text = resultTexts[result] ?? 'only a later version of issue-mesh knows the result';
   const passes = tests === undefined ? text : tests === 1 ? '1 test passes' : `${tests} tests pass`;
   const counts = skipped === undefined ? passes : `${passes}, ${skipped} skipped`;
+  if (result === 'passed' && reason === 'own-tests-skipped') return `${counts}, including tests of this change`;
   if (result === 'passed') return reason === null ? counts : `${counts}, and some steps are left to CI`;
   if (result === 'removed' && tests !== undefined) return `${text} (${counts})`;
   const reasonText = checkReasonText(row);
@@ -80,6 +81,7 @@ const proofObstacleTexts: Readonly<Record<ProofObstacle, string>> = {
   'fails-on-base': 'the old tests already fail there',
   'too-slow': 'they timed out there',
   'not-run': 'the test command did not run them there',
+  'not-confirmed': 'the test counts do not show that they have run',
 };
 
 export interface ProofFacts {
@@ -98,8 +100,21 @@ export function proofText({ proof, whyNoProof, proofError }: ProofFacts): string
 
 const maxNamedPrograms = 3;
 
-/** What a verified result may claim. A job that already fails on the base commit, or lacks a program, has not passed. */
-export function passText(checks: readonly Pick<CheckRow, 'result' | 'reason' | 'missingProgram'>[] = []): string {
+type PassFacts = readonly Pick<CheckRow, 'result' | 'reason' | 'missingProgram' | 'skipped'>[];
+
+/** Ends the headline of a verified result, as in ", with 40 tests skipped". Empty if no test was skipped. */
+export function skippedTestsSuffix(checks: PassFacts): string {
+  const counts = checks.flatMap(({ result, skipped }) => (result === 'passed' && skipped) || []);
+  if (counts.length === 0) return '';
+  // Two commands may skip the same tests, so their sum could be false.
+  return `, with ${counts.length > 1 ? 'at least ' : ''}${pluralize(Math.max(...counts), 'test')} skipped`;
+}
+
+/** What a verified result may claim. */
+export const passText = (checks: PassFacts = []): string => describePasses(checks) + skippedTestsSuffix(checks);
+
+/** A job that already fails on the base commit, or lacks a program, has not passed. */
+function describePasses(checks: PassFacts): string {
   if (checks.some(({ result }) => result === 'fails-on-base' || result === 'not-comparable'))
     return 'tests pass, and no other check has started to fail';
   const unrun = checks.filter(({ result, reason }) => result === 'not-run' && reason === 'missing-program');

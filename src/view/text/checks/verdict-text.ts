@@ -1,4 +1,4 @@
-import { addsNoFailure, hasOldFailures } from '../../../protocol/watching/merging.ts';
+import { addsNoFailure, classifyResult, hasOldFailures } from '../../../protocol/watching/merging.ts';
 import { type Head, hasWaitedInVain, holdCauseOf, isBad, removesTests, settingsNotesOf } from '../../concerns/head.ts';
 import { shownResultOf } from '../../report/shown-result.ts';
 import { needsFix, type Work } from '../../work.ts';
@@ -44,6 +44,7 @@ export function findingText(head: Head): string {
   if (head.wait) return `waits for ${awaitedPcsText(settingsNotesOf(head))} to test it`;
   if (removesTests(head)) return 'it removes tests';
   if (isContested(head)) return objectionsText(head.objections);
+  if (classifyResult(result) === 'skipped') return 'its own tests were skipped';
   if (verdict === 'passed') return `its ${passText(shownResultOf(checkedBy)?.checks)}`;
   if (verdict !== 'failed') return { unverified: notVerifiedText, unchecked: 'not checked by the mesh' }[verdict];
   if (addsNoFailure(result ?? {})) return 'some tests already fail';

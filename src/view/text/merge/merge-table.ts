@@ -322,6 +322,13 @@ export const mergeTable: MergeTable = {
     needs: () => 'a new `/peer merge`, because the mesh could not run its tests',
     explain: ({ text }) => text,
   },
+  'own-tests-skipped': {
+    ...warning,
+    label: 'Its tests were skipped',
+    text: 'the tests of this change were skipped',
+    needs: () => 'a run of its skipped tests, or `/peer merge`',
+    explain: ({ text }) => text,
+  },
   'edited-tests': {
     ...ordinaryWarning,
     wire: 'expectations',

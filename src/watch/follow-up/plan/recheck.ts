@@ -12,7 +12,7 @@ import {
   pullKey,
   recheckedHeadOf,
 } from '../../../protocol/values/task-key.ts';
-import { addsNoFailure } from '../../../protocol/watching/merging.ts';
+import { addsNoFailure, classifyResult } from '../../../protocol/watching/merging.ts';
 import { chooseNextAnswer, findRetryRun, type Tester } from '../../../view/concerns/answers.ts';
 import { hasRunChecks, holdCauseOf } from '../../../view/concerns/head.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
@@ -38,14 +38,16 @@ export const endOf = (step: TaskJson | undefined): number =>
 export const hasOnlyTested = (step: TaskJson): boolean =>
   isRecheck(step) || (step.isRetest === true && step.attempts.at(-1)?.noTurn === true);
 
+const hasRunTests = ({ result }: TaskJson): boolean =>
+  typeof result?.verified === 'boolean' || classifyResult(result) === 'skipped';
+
 /** Whether the last recheck could not run tests that an earlier task has run, for example because a download failed. */
 export function hasRecheckLostTests(work: Work | null): boolean {
   const step = work?.head?.checkedBy;
-  if (!step || !isRecheck(step) || step.result?.verified !== null || !step.result.testProblem || holdCauseOf(step))
-    return false;
+  if (!step || !isRecheck(step) || !step.result?.testProblem || hasRunTests(step) || holdCauseOf(step)) return false;
   const lastPush = work.steps.findLastIndex((one) => !isRecheck(one) && hasRunChecks(one));
   const sinceLastPush = work.steps.slice(Math.max(0, lastPush));
-  return sinceLastPush.some((one) => typeof one.result?.verified === 'boolean' && holdCauseOf(one) !== 'author');
+  return sinceLastPush.some((one) => hasRunTests(one) && holdCauseOf(one) !== 'author');
 }
 
 export const isVerdictCurrent = (work: Work | null, baseTip: string | null): boolean =>

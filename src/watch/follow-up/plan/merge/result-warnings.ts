@@ -4,7 +4,8 @@
  */
 
 import { needsApproval } from '../../../../protocol/checks.ts';
-import { classifyResult, hasOldFailures } from '../../../../protocol/watching/merging.ts';
+import { classifyResult, hasOldFailures, skipsOwnTests } from '../../../../protocol/watching/merging.ts';
+import type { ResultFindings } from '../../../../view/concerns/concern-text.ts';
 import { findAcceptableHold, hasConcern } from '../../../../view/concerns/concerns.ts';
 import { hasRunChecks, holdCauseOf, isBad } from '../../../../view/concerns/head.ts';
 import { removedTestsOf } from '../../../../view/concerns/holds.ts';
@@ -44,7 +45,10 @@ function* isOpen(type: ResultWarningType, text: string, input: PlanInput, state:
     case 'edited-tests':
       return haveTestEditsFailedSince(input, state) || areTestEditsUnseen(input, state);
     case 'entry-in-release':
-      return isEntryInReleaseUnseen(input, state);
+      // A release moves the base branch, so the recheck before the merge finds this, often after the approval.
+      return isUnseen(input, state, (result) => result.hasEntryInRelease === true);
+    case 'own-tests-skipped':
+      return isUnseen(input, state, skipsOwnTests);
     case 'tests-not-run':
       return isUntestedUnseen(input, state);
   }
@@ -150,12 +154,16 @@ const isUnverifiedAlike = (repair: TaskJson, approved: TaskJson): boolean =>
   repair.result.verified === approved.result?.verified &&
   repair.result.testProblem?.code === approved.result.testProblem?.code;
 
-/** A release moves the base branch, so the recheck before the merge finds this, often after the approval. */
-function isEntryInReleaseUnseen({ work, baseTip }: PlanInput, state: ApprovalState): boolean {
+/** Whether no person has approved the merge since the results began to have this finding. A pending recheck may end it. */
+function isUnseen(
+  { work, baseTip }: PlanInput,
+  state: ApprovalState,
+  hasFinding: (result: ResultFindings) => boolean,
+): boolean {
   if (work === null || !isVerdictCurrent(work, baseTip)) return false;
   if (state.type !== 'given' || isAutomatic(state.approval)) return true;
   const steps = work.steps.filter(hasRunChecks);
-  const first = steps[steps.findLastIndex(({ result }) => !result?.hasEntryInRelease) + 1];
+  const first = steps[steps.findLastIndex(({ result }) => !(result && hasFinding(result))) + 1];
   return first !== findOpeningStep(work) && state.approval.at < endOf(first);
 }
 
