@@ -10,6 +10,7 @@ import type { Environment } from '../base/process-context.ts';
 import { isLinux } from '../base/systems/linux.ts';
 import { isBehindWslNat, isWsl, wslNatWarning } from '../base/systems/wsl.ts';
 import { probeAgent } from '../daemon/checks/agent-probe.ts';
+import { probeDevices } from '../daemon/checks/device-checks.ts';
 import { badFinding, type Check, type Finding, goodFinding, warningFinding } from '../daemon/checks/finding.ts';
 import { listClockProblems } from '../daemon/checks/forge-clock.ts';
 import { runSelfTest } from '../daemon/checks/self-test.ts';
@@ -162,8 +163,14 @@ const asTerminalCheck = ({ name, state, detail }: Check): Check => ({
   detail: `with the variables of this terminal, ${detail}`,
 });
 
-const probeCommands = async ({ startup }: StartReport): Promise<readonly Check[]> =>
-  startup === null ? [] : runCheck('self-test', () => runSelfTest(startup.offer.sandboxes));
+async function probeCommands({ startup }: StartReport): Promise<readonly Check[]> {
+  if (startup === null) return [];
+  const { sandboxes } = startup.offer;
+  return [
+    ...(await runCheck('self-test', () => runSelfTest(sandboxes))),
+    ...(await runCheck('devices', () => probeDevices(sandboxes))),
+  ];
+}
 
 async function probeAgents({ startup }: StartReport): Promise<readonly Check[]> {
   if (startup === null || 'reason' in startup.offer.agentChoice) return [];

@@ -40,6 +40,8 @@ export interface PeerOptions
       >
     > {
   readonly identity: { readonly peer: PeerId; readonly sign: Sign; readonly verify: Verify };
+  /** The specialties that this PC offers only while their hardware can be used, such as `gpu`. */
+  readonly deviceSpecialties?: () => readonly string[];
   readonly mesh: {
     readonly name: string;
     /** The key that the mesh was created with, before any key rotation. */
@@ -147,6 +149,9 @@ export async function startPeer(options: PeerOptions): Promise<PeerService> {
     const config: CoreConfig = {
       budgets: { dailyUsd: null, meshDailyUsd: null },
       ...coreOptions,
+      get specialties() {
+        return [...new Set([...options.specialties, ...(options.deviceSpecialties?.() ?? [])])];
+      },
       self,
       sign,
       incarnation,

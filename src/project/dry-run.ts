@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { cleanUp } from '../base/files/remove.ts';
+import type { DeviceName } from '../base/systems/devices.ts';
 import { isInSideFolder } from '../ecosystems/folders.ts';
 import { Tree } from '../ecosystems/tree.ts';
 import { nameBase } from '../git/base/trusted-branch.ts';
@@ -45,6 +46,7 @@ export interface DryRunRequest {
   readonly openSandbox: () => Sandbox;
   /** Null without a sandbox. */
   readonly sandboxName: string | null;
+  readonly allowDevices?: readonly DeviceName[];
   /** The state folder. It gets the warm checkout and the passed jobs, so that the first task repeats neither. */
   readonly stateDir: string;
   readonly identity: GitIdentity;
@@ -123,7 +125,14 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
     const target = { commit, files, tree, pipeline, changedPaths: [], folder: '', logPrefix: '' };
     const isConfined = sandboxName !== null;
     const { tools } = await programs.provideTools(pipeline.tools, { signal, onProgress: onNotice, isConfined });
-    const pc = { home: stateDir, sandboxName, tools, others, testCommands: testCommandsOf(settings) };
+    const pc = {
+      home: stateDir,
+      sandboxName,
+      allowDevices: request.allowDevices,
+      tools,
+      others,
+      testCommands: testCommandsOf(settings),
+    };
     const remembered = await openStartingCommit(target, repository, pc);
     const start = new StartingCommit(target, new CheckMemory(null), '');
     const { verdict, gap, input } = await predict(target, start, { checkouts, deadline, onJob: request.onJob }).finally(

@@ -6,6 +6,8 @@ import { awaitAll } from '../base/await-all.ts';
 import { shellQuote } from '../base/console-text.ts';
 import { messageOf } from '../base/exit.ts';
 import { run } from '../base/processes/run.ts';
+import type { DeviceName } from '../base/systems/devices.ts';
+import { openDevices } from './files/device-mounts.ts';
 import { createDnsMounts } from './files/dns-mounts.ts';
 import type { Mount } from './files/mount.ts';
 import { nodeMounts } from './files/node-mounts.ts';
@@ -46,6 +48,9 @@ export interface BubblewrapDeps {
   /** The peer's state folder, which is always hidden from agents. */
   readonly peerHome: string;
   readonly allowHosts: readonly string[];
+  readonly allowDevices?: readonly DeviceName[] | undefined;
+  /** The folder that holds the PC's `dev` and `sys`. */
+  readonly deviceRoot?: string | undefined;
   /** Resolves host names. */
   readonly lookup: Lookup;
 }
@@ -105,12 +110,15 @@ export class Bubblewrap implements Sandbox {
   }
 
   async confine(command: SupervisedCommand, needs: SandboxNeeds, paths: AttemptPaths): Promise<SupervisedCommand> {
-    const { bwrapPath, nsenter, userHome, peerHome, allowHosts } = this.#deps;
+    const { bwrapPath, nsenter, userHome, peerHome, allowHosts, allowDevices = [], deviceRoot } = this.#deps;
     assertExecutableExists(basename(bwrapPath), bwrapPath);
     this.#denials.clearBlockedHosts();
-    const [setup, tools] = await awaitAll([
+    // A driver is a way into the kernel, which code from any public host must not get.
+    const deviceKinds = this.publicAccess.isOpen ? [] : allowDevices;
+    const [setup, tools, devices] = await awaitAll([
       this.#getOrCreateSetup(paths, needs),
       findTools({ ...process.env, PATH: command.env.PATH }, userHome),
+      openDevices(deviceKinds, process.env, deviceRoot),
     ]);
     const gateway = await this.#openGateway(setup.createAllowList);
     const isOpenToPublic = needs.isAgent === true && allowHosts.includes(anyPublicHost);
@@ -121,6 +129,7 @@ export class Bubblewrap implements Sandbox {
       ![paths.clone, ...paths.writableDirs].some((folder) => isWithin(path, folder));
     const mounts: readonly Mount[] = [
       ...setup.mounts,
+      ...devices.mounts,
       ...shareWithLogin(
         paths.writableDirs.map(
           (dir): Mount => ({ type: 'writable', path: this.toSandboxPath(dir, paths), source: dir }),
@@ -144,6 +153,7 @@ export class Bubblewrap implements Sandbox {
       HOME: userHome,
       ...setup.variables,
       ...tools.variables,
+      ...devices.variables,
       ...Object.fromEntries(inheritedEnvEntries),
       ...proxyEnv,
       PATH: tools.variables.PATH,

@@ -3,17 +3,16 @@ import { homedir } from 'node:os';
 import { delimiter } from 'node:path';
 import { isLinux } from '../base/systems/linux.ts';
 import { isMac } from '../base/systems/macos.ts';
+import type { BubblewrapDeps } from './bubblewrap.ts';
 import { explainBubblewrapFailure, explainMissingDns } from './bubblewrap-failure.ts';
 import { type Lookup, systemLookup } from './network/dial.ts';
 import { findExecutable } from './processes/search-path.ts';
 import type { SandboxFactory } from './sandbox.ts';
 
-export interface SandboxOptions {
+export interface SandboxOptions extends Pick<BubblewrapDeps, 'allowHosts' | 'allowDevices' | 'deviceRoot'> {
   /** Only `off` matters here. The caller decides what happens without a sandbox. Null if the user has not chosen. */
   readonly mode: 'auto' | 'require' | 'off' | null;
   readonly peerHome: string;
-  /** The hosts that the user allows agents to reach: `host`, `*.host` or an IP address, with an optional `:port`. */
-  readonly allowHosts: readonly string[];
   readonly bubblewrapExecutable?: string;
   readonly runtimeExecutable?: string;
   readonly lookup?: Lookup;
@@ -75,7 +74,7 @@ async function openBubblewrap(options: SandboxOptions): Promise<OpenSandboxesRes
   const { Bubblewrap, probeBubblewrap } = await import('./bubblewrap.ts');
   const { NetworkNamespace } = await import('./network/namespace.ts');
   const { withDownloadFilter } = await import('./network/npm/with-download-filter.ts');
-  const deps = { ...commonDeps(options), bwrapPath, nsenter };
+  const deps = { ...options, ...commonDeps(options), bwrapPath, nsenter };
   const probed = await probeBubblewrap(deps);
   if (typeof probed === 'string') return noSandboxResult(await explainBubblewrapFailure(probed));
   const open: SandboxFactory['open'] = (onDenied) => {

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import type { DeviceName } from '../base/systems/devices.ts';
 import type { Mount } from './files/mount.ts';
 import type { PublicAccess } from './network/public-access.ts';
 import type { SupervisedCommand } from './processes/supervised.ts';
@@ -163,6 +164,7 @@ export interface SandboxFactory {
   readonly isInPlace?: boolean;
   /** Whether commands get a secret through `passEnv`. */
   readonly passesSecrets?: boolean;
+  readonly allowDevices?: readonly DeviceName[];
   open(onDenied: OnDenied): Sandbox;
 }
 

@@ -10,6 +10,7 @@ import { findTools, type Tools } from './files/tools.ts';
 import { exceptWithin, isWithin } from './files/visible-files.ts';
 import type { ProcessLimits } from './limits/limits.ts';
 import { anyPublicHost } from './network/allow-list.ts';
+import type { SandboxPermissions } from './permissions.ts';
 import { certificateVariables } from './processes/environment.ts';
 import { prepareSupervisor } from './processes/supervised.ts';
 import { type SandboxFactory, withConfine } from './sandbox.ts';
@@ -18,11 +19,7 @@ const allowPathText = (path: string): string =>
   `run \`${configAddCommand('allowPaths', [path])}\` and \`peer restart\``;
 
 /** The settings in config.json for what agents may access and how much of this PC they may use. */
-export interface SharingSettings {
-  /** Names of the environment variables that agents inherit from the peer. */
-  readonly passEnv: readonly string[];
-  /** Extra paths that agents may read. */
-  readonly allowPaths: readonly string[];
+export interface SharingSettings extends Pick<SandboxPermissions, 'passEnv' | 'allowPaths'> {
   readonly allowHosts?: readonly string[];
   readonly limits: ProcessLimits;
 }

@@ -108,6 +108,8 @@ const stallJsonSchema = z.discriminatedUnion('type', [
   z.object({
     type: z.literal('declined'),
     declined: z.array(declineGroupSchema.extend(declineJsonSchema.shape)),
+    /** Set if no running PC has the required specialties: the names of the PCs that are off, and have them. */
+    absentPcs: z.array(z.string()).exactOptional(),
   }),
 ]);
 

@@ -1,3 +1,4 @@
+import { isDeviceSpecialty } from '../../base/systems/devices.ts';
 import {
   type BorrowedSpecialist,
   indexSpecialists,
@@ -73,12 +74,13 @@ export function chooseSpecialist(
 ): SpecialistChoice {
   const { requires } = task.body;
   const { specialties } = requires;
+  const wanted = specialties.filter((name) => !isDeviceSpecialty(name));
   // Of the user's specialists with one name, the last wins.
   const copies = [...borrowSpecialists(requires, otherPcs), ...parseCopy(requires.specialist, 'sent with the task')];
   const localSpecialists = { ...noSpecialists, specialists: [...copies, ...catalogue.specialists] };
   const allSpecialists = mergeSpecialistResults(localSpecialists, repositorySpecialists);
   const specialist = findSpecialist(specialties, allSpecialists.specialists);
-  const lacksRequestedSpecialist = specialties.length > 0 && !specialties.includes(specialist?.name ?? '');
+  const lacksRequestedSpecialist = wanted.length > 0 && !specialties.includes(specialist?.name ?? '');
   const choiceText =
     specialist === undefined
       ? 'no specialist'
@@ -94,9 +96,7 @@ export function chooseSpecialist(
       ...allSpecialists.problems.map((problem) => `left out: ${formatSpecialistProblem(problem)}`),
       ...allSpecialists.skippedFiles.map(formatSpecialistProblem),
       ...(specialist?.warnings ?? []).map(formatSpecialistProblem),
-      ...(lacksRequestedSpecialist
-        ? [`neither this PC nor the task has a specialist for ${specialties.join(', ')}`]
-        : []),
+      ...(lacksRequestedSpecialist ? [`neither this PC nor the task has a specialist for ${wanted.join(', ')}`] : []),
       choiceText,
     ],
   };

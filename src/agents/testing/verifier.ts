@@ -20,6 +20,7 @@ import type { StepDeps } from '../context/deps.ts';
 import { meshLogEvent } from '../executors/cli/output.ts';
 import { changesOnlyChecksFile, verifyChecksFile } from './checks-file.ts';
 import type { CommitReader } from './commit-reader.ts';
+import { needsTurns, takeTurn } from './device-turns.ts';
 import { settingsOf, testCommandsFor, type WorkingCopyContext } from './working-copies.ts';
 
 export interface TestContext extends WorkingCopyContext, StepDeps {}
@@ -52,9 +53,10 @@ export class Verifier {
     this.#agentCheckout = agentCheckout;
   }
 
-  /** Beside anything else, a job needs ports of its own. The user's own setup may also share its database. */
+  /** Beside anything else, a job needs ports of its own. The user's own setup may share its database, and tests a GPU. */
   get #canRunBeside(): boolean {
-    return !this.#context.sandbox.isInPlace && typeof settingsOf(this.#context).setup !== 'string';
+    const { sandbox, sandboxes } = this.#context;
+    return !sandbox.isInPlace && typeof settingsOf(this.#context).setup !== 'string' && !needsTurns(sandboxes);
   }
 
   /** Runs on the starting commit what is not known yet, in the background. */
@@ -90,7 +92,7 @@ export class Verifier {
     deadline: Deadline,
   ): Promise<Verdict> {
     const { target, tree, changedPaths } = change;
-    const { task, workspace, checkouts, reportProgress } = this.#context;
+    const { task, workspace, checkouts, sandboxes, reportProgress } = this.#context;
     const baseline = await this.#reader.readStart();
     const edits = await findCheckEdits(baseline.tree, tree, changedPaths);
     if (settingsOf(this.#context).verify === false) {
@@ -101,6 +103,7 @@ export class Verifier {
       };
       return createVerdict('not-run', { ...unchecked, reason: 'it is switched off for this repository' });
     }
+    using _turn = needsTurns(sandboxes) ? await takeTurn(deadline.signal, reportProgress) : null;
     const open = async (at: WorkingCopyTarget, logPrefix: string, base?: Target, known?: Pipeline): Promise<Target> => {
       const pipeline = known ?? (await this.#reader.readPipeline(this.#reader.toTree(at), changedPaths));
       const jobs = [...pipeline.jobs, ...extraJobs];
@@ -112,9 +115,9 @@ export class Verifier {
       const paths = tree.paths.filter((path) => !isInSideFolder(path));
       const withFile = this.#toTarget(target, await this.#reader.readPipeline(tree, paths, tree), changedPaths, '');
       const { isConfined } = this.#agentCheckout.shell;
-      return verifyChecksFile({ ...withFile, base: before }, isConfined, { checkouts, deadline });
+      return await verifyChecksFile({ ...withFile, base: before }, isConfined, { checkouts, deadline });
     }
-    return verifyChange({
+    return await verifyChange({
       checkouts,
       change: await open(target, '', before, change.pipeline),
       before,
@@ -139,7 +142,14 @@ export class Verifier {
     const baseline = await this.#reader.readStart();
     if (this.#start?.commit === baseline.commit) return this.#start;
     const { tools } = this.#agentCheckout.toolchain;
-    const pc = { home, sandboxName: sandboxes.name, tools, others, testCommands: testCommandsFor(this.#context) };
+    const pc = {
+      home,
+      sandboxName: sandboxes.name,
+      allowDevices: sandboxes.allowDevices,
+      tools,
+      others,
+      testCommands: testCommandsFor(this.#context),
+    };
     this.#start = await openStartingCommit(baseline, task.body.repository, pc);
     return this.#start;
   }

@@ -28,9 +28,7 @@ import { noTestsExitCode } from '../../project/run/step.ts';
 import { openPackages } from '../../project/run/tools/packages.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { formatElapsed } from '../../sandbox/limits/time-limits.ts';
-import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
-import { noSandboxFactory } from '../../sandbox/sandbox.ts';
-import { withSharedAccess } from '../../sandbox/sharing.ts';
+import { openPermittedSandboxes } from '../../sandbox/open-permitted.ts';
 import { checkOtherPcs } from '../config/doctor-rows.ts';
 import { type Context, clientOf } from '../context.ts';
 import { findWatchJson, parseOtherRepositories, requireOnForge } from '../forge/other-repositories.ts';
@@ -45,6 +43,7 @@ import {
   summarizeDryRun,
 } from './checks.ts';
 import { buildFixPrompt } from './fix-prompt.ts';
+import { adviseOnHiddenGpu } from './hidden-gpu.ts';
 import { compareWithMesh } from './mesh-findings.ts';
 
 const timeLimits = { wallMs: defaultTaskTimeoutMs, idleMs: defaultIdleTimeoutMs };
@@ -67,11 +66,8 @@ export async function dryRunRepository(
   const home = locateHome(env);
   const options = resolveStartOptions(flags, await loadNormalizedConfig(env, home), null);
   const repository = await resolveRepository(context, { repo }, {});
-  const sandboxSupport = await openSandboxes({
-    mode: options.sandbox,
-    peerHome: home.folder,
-    allowHosts: options.allowHosts,
-  });
+  const sandboxSupport = await openPermittedSandboxes(options, home.folder, env);
+  const { sandboxes } = sandboxSupport;
   if (sandboxSupport.type === 'none' && options.sandbox === 'require')
     throw usageError(`no sandbox: ${sandboxSupport.reason}`);
   const forge = (await createForgeResolver(env))(withServer({ repository }, env).repository);
@@ -84,10 +80,9 @@ export async function dryRunRepository(
   const checks: Check[] = [
     {
       name: 'sandbox',
-      ...(isSandboxed ? goodFinding(sandboxSupport.sandboxes.name ?? '') : warningFinding(sandboxSupport.reason)),
+      ...(isSandboxed ? goodFinding(sandboxes.name ?? '') : warningFinding(sandboxSupport.reason)),
     },
   ];
-  const sandboxes = await withSharedAccess(isSandboxed ? sandboxSupport.sandboxes : noSandboxFactory, options, env);
   const ownScratch = commandScratchOf(home);
   await mkdir(ownScratch, { recursive: true, mode: 0o700 });
   const scratchFolder = sandboxes.isInPlace
@@ -120,6 +115,7 @@ export async function dryRunRepository(
       settings,
       openSandbox: () => sandboxes.open((detail) => err(`  ${sanitizeLine(detail)}`)),
       sandboxName: sandboxes.name,
+      allowDevices: options.allowDevices,
       stateDir: home.folder,
       identity: await readGitIdentity(names, options.signOff, await findIdentitySource(names, env)),
       isInPlace: sandboxes.isInPlace === true,
@@ -145,7 +141,13 @@ export async function dryRunRepository(
       err([sanitizeLine(broken.text), ...broken.tail.split('\n').slice(-maxTailLines).map(sanitizeLine)].join('\n  '));
     const ownFaults = await compareWithMesh(clientOf(context), formatRepository(repository), dryRunResult.verdict);
     const faults = listFaultyInstalls(dryRunResult).map((name) => checkByCommand.get(sanitizeLine(name)));
-    const allChecks = [...orderChecks(checks, dryRunResult, faults), ...otherPcRows, ...summary.checks, ...ownFaults];
+    const allChecks = [
+      ...orderChecks(checks, dryRunResult, faults),
+      ...otherPcRows,
+      ...adviseOnHiddenGpu(dryRunResult.verdict, sandboxes),
+      ...summary.checks,
+      ...ownFaults,
+    ];
     const { verdict, environment, checksFile } = dryRunResult;
     const awaitsOtherPc = verdict !== null && listWaitingChecks(verdict).length > 0;
     const [verifyKey = '', ownCommand] = entryFor(names, options.verify.commands) ?? [];

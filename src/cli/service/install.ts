@@ -7,11 +7,13 @@ import { CliError, ExitCodes, failedError, usageError } from '../../base/exit.ts
 import { cleanUp } from '../../base/files/remove.ts';
 import { lastLine } from '../../base/lines.ts';
 import { defaultCommandTimeoutMs, run } from '../../base/processes/run.ts';
+import { listDeviceVariables } from '../../base/systems/devices.ts';
 import { cliPath } from '../../daemon/updater/cli-path.ts';
 import { loadConfig } from '../../peer/home/config.ts';
 import { readSecret } from '../../peer/home/files.ts';
 import { type Home, openHome } from '../../peer/home/home.ts';
 import { loadMesh } from '../../peer/home/mesh.ts';
+import { permissionsOf } from '../../sandbox/permissions.ts';
 import { findExecutable } from '../../sandbox/processes/search-path.ts';
 import { type Context, clientOf } from '../context.ts';
 import { detectServiceManager, findOtherServiceHome, formatOtherHomeMessage } from './detect-manager.ts';
@@ -74,7 +76,11 @@ export async function restartService(context: Context, manager: ServiceManager):
 async function writeServiceFiles(context: Context, home: Home, startArgs: readonly string[]): Promise<void> {
   const { env } = context;
   const previousEnvironment = await readSecret(join(home.service, ServiceFiles.environment));
-  const environment = mergeEnvironmentFile(previousEnvironment ?? '', env, (await loadConfig(home)).passEnv);
+  const { passEnv, allowDevices } = permissionsOf(await loadConfig(home));
+  const environment = mergeEnvironmentFile(previousEnvironment ?? '', env, [
+    ...passEnv,
+    ...listDeviceVariables(allowDevices),
+  ]);
   const stagingFolder = `${home.service}.new`;
   const launchOptions = {
     peerHome: home.folder,

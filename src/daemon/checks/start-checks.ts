@@ -37,15 +37,15 @@ import { isDialable } from '../../peer/network/address.ts';
 import { formatProblem as problemLine, withoutSandboxHint } from '../../peer/problems.ts';
 import { indexSpecialists } from '../../protocol/mesh/shared-settings.ts';
 import { anyPublicHost } from '../../sandbox/network/allow-list.ts';
-import { openSandboxes } from '../../sandbox/open-sandboxes.ts';
-import { explainRefusedLogin, noSandboxFactory, type SandboxFactory } from '../../sandbox/sandbox.ts';
-import { withSharedAccess } from '../../sandbox/sharing.ts';
+import { openPermittedSandboxes } from '../../sandbox/open-permitted.ts';
+import { explainRefusedLogin, type SandboxFactory } from '../../sandbox/sandbox.ts';
 import { loadOtherPcs } from '../settings/records.ts';
 import { loadNormalizedConfig } from '../startup/config.ts';
 import type { Offer } from '../startup/offer.ts';
 import { resolveStartOptions, type StartFlags, type StartOptions } from '../startup/start-options.ts';
 import { findCommandProblem } from '../startup/validate-command.ts';
 import { requireWebhookSecret } from '../watching/webhooks.ts';
+import { checkDevices } from './device-checks.ts';
 import { badFinding, type Check, type Finding, goodFinding, skippedFinding, warningFinding } from './finding.ts';
 import { lostSandboxFailure } from './lost-sandbox.ts';
 
@@ -135,6 +135,7 @@ async function checkOffer(
   const agentChoice = await runCheck('executor', () => checkAgents(resolvedContext));
   const reviewerChoice = await runCheck('review', () => checkReviewer(resolvedContext));
   const sandboxSetup = await runCheck('sandbox', () => checkSandbox(resolvedContext));
+  await runCheck('devices', async () => [await checkDevices(resolvedContext.options), null]);
   if (agentChoice === null || sandboxSetup === null) return null;
   await runCheck('sandbox', async () => [findRefusedLogins(agentChoice, sandboxSetup.sandboxes), null]);
   if (sandboxSetup.problems.length === 0) return { agentChoice, reviewerChoice, ...sandboxSetup };
@@ -263,20 +264,18 @@ async function checkSandbox(
 ): Promise<CheckResult<Pick<Offer, 'sandboxes' | 'sandboxWarning' | 'problems'>>> {
   const { context, home, flags, options, isAlone } = resolvedContext;
   const { sandbox: mode, allowHosts } = options;
-  const sandboxResult = await openSandboxes({ mode, peerHome: home.folder, allowHosts });
-  const addSharedAccess = (sandboxes: SandboxFactory): Promise<SandboxFactory> =>
-    withSharedAccess(sandboxes, options, context.env);
+  const sandboxResult = await openPermittedSandboxes(options, home.folder, context.env);
+  const { sandboxes } = sandboxResult;
   if (sandboxResult.type === 'sandbox') {
-    const { sandboxes, weakness = null } = sandboxResult;
+    const { weakness = null } = sandboxResult;
     return [
       [
         weakness === null ? goodFinding(sandboxes.name ?? '') : warningFinding(weakness),
         ...(allowHosts.includes(anyPublicHost) ? [warningFinding(publicHostsWarning)] : []),
       ],
-      { sandboxes: await addSharedAccess(sandboxes), sandboxWarning: weakness, problems: [] },
+      { sandboxes, sandboxWarning: weakness, problems: [] },
     ];
   }
-  const sandboxes = await addSharedAccess(noSandboxFactory);
   if (mode === null || (mode === 'auto' && existsSync(home.sandboxMarker))) {
     const problem = { type: 'sandbox-gone', reason: sandboxResult.reason } as const;
     const finding = isAlone

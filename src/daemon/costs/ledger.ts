@@ -56,7 +56,7 @@ export const emptyLedger: Ledger = { rows: [], added: {}, seenAt: 0, gaps: [] };
 
 export type LedgerView = Pick<
   View,
-  'tasks' | 'rounds' | 'peers' | 'watches' | 'unfitPcs' | 'tombstones' | 'forgottenUntil'
+  'tasks' | 'rounds' | 'peers' | 'watches' | 'unfitPcs' | 'absentPcsOffering' | 'tombstones' | 'forgottenUntil'
 >;
 
 /** Adds the tasks that have ended since the last update. */

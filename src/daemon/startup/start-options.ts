@@ -9,6 +9,7 @@ import type { Config } from '../../peer/home/config.ts';
 import { defaultPeerName } from '../../peer/home/name.ts';
 import { type ChannelSetting, settingRows, settings } from '../../peer/home/settings/table.ts';
 import { defaultMaxThreads } from '../../sandbox/limits/limits.ts';
+import { permissionsOf } from '../../sandbox/permissions.ts';
 
 export interface StartFlags {
   readonly name?: string;
@@ -134,9 +135,7 @@ function resolveSandboxOptions(flags: StartFlags, config: Config) {
   const { memoryGiB = null, processes = defaultMaxThreads, freeDiskGiB = 0 } = config.agentLimits ?? {};
   return {
     sandbox: flags.sandbox ?? config.sandbox ?? null,
-    allowHosts: config.allowHosts ?? [],
-    allowPaths: config.allowPaths ?? [],
-    passEnv: config.passEnv ?? [],
+    ...permissionsOf(config),
     limits: { tasks: processes, memoryBytes: memoryGiB === null ? null : Math.round(memoryGiB * gib) },
     minFreeDiskBytes: freeDiskGiB * gib,
   };

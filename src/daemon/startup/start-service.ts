@@ -4,6 +4,7 @@ import { readNamesWithOrigin } from '../../agents/settings/origin-names.ts';
 import { cleanUp, setUndeletableFolder } from '../../base/files/remove.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
+import { listDeviceSpecialties } from '../../base/systems/devices.ts';
 import { createIdleCoresMeter } from '../../base/systems/idle-cores.ts';
 import { createForgeResolver, openForge } from '../../forge/open.ts';
 import { freeBytesOf, freeBytesSyncOf } from '../../git/disk-space.ts';
@@ -112,6 +113,7 @@ export async function startService(
     role: 'peer',
     name: options.name,
     specialties: options.specialties,
+    deviceSpecialties: () => listDeviceSpecialties(options.sandboxes.allowDevices ?? []),
     capacity: options.capacity,
     onlyAsked: options.isAlone,
     budgets: options.budgets,

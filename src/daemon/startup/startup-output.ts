@@ -60,6 +60,7 @@ const warningEventByCheck: Readonly<Record<string, string>> = {
   specialists: 'specialties',
   'config.json': 'config',
   sandbox: 'no-sandbox',
+  devices: 'devices',
   review: 'no-reviewer',
   GitHub: 'github',
 };

@@ -4,7 +4,7 @@ import { findMissingSpecialties } from '../../election/placement/eligibility.ts'
 import { ControlError } from '../../peer/control/errors.ts';
 import type { PeerService } from '../../peer/service.ts';
 import type { Watch } from '../../protocol/watching/watch.ts';
-import { correctSpecialties } from '../../view/text/placement/specialty-hint.ts';
+import { correctSpecialties, formatOfferCommands } from '../../view/text/placement/specialty-hint.ts';
 
 /** @throws ControlError if no PC can run an agent. Without an agent, every labelled issue would wait indefinitely. */
 export function requireAgentInMesh(service: PeerService): void {
@@ -25,6 +25,6 @@ export function warnOfUnmetRequirement(service: PeerService, { requires = [] }: 
     adverts.flatMap(({ specialties }) => specialties),
   );
   return corrected === null
-    ? [`tasks will wait until a PC runs with \`peer start --specialties ${requires.join(',')}\``]
+    ? [`tasks will wait until a PC runs with ${formatOfferCommands(requires)}`]
     : [`tasks will wait, because no PC offers ${requires.join(',')}: did you mean \`--requires ${corrected}\`?`];
 }

@@ -161,10 +161,19 @@ export function tasksJson(view: TaskSurroundings & Pick<View, 'tasks'>): TaskJso
     .map((task) =>
       taskJson({ ...task, stalled: refreshStall(task, peers) }, roundLinksOf(view, task.task.body), watches),
     )
-    .map((task) => markIfFromUnfitPc(task, unfitPcs));
+    .map((task) => withAbsentPcs(markIfFromUnfitPc(task, unfitPcs), view));
 }
 
-type TaskSurroundings = Pick<View, 'rounds' | 'peers' | 'watches' | 'unfitPcs'>;
+type TaskSurroundings = Pick<View, 'rounds' | 'peers' | 'watches' | 'unfitPcs' | 'absentPcsOffering'>;
+
+function withAbsentPcs(task: TaskJson, view: TaskSurroundings): TaskJson {
+  const { waiting } = task;
+  if (waiting?.type !== 'declined') return task;
+  // The group that lacks the fewest specialties comes first.
+  const why = waiting.declined[0]?.why;
+  const absentPcs = why?.code === 'requires' ? [...view.absentPcsOffering(why.missing)] : [];
+  return absentPcs.length === 0 ? task : { ...task, waiting: { ...waiting, absentPcs } };
+}
 
 function markIfFromUnfitPc(task: TaskJson, unfitPcs: readonly UnfitView[]): TaskJson {
   const { result, repository } = task;
@@ -231,7 +240,7 @@ export function foundTaskJson(view: TaskSurroundings, found: FoundTask): TaskJso
   if (found.type !== 'found') return tombstoneJson(found.tombstone, roundLinksOf(view, found.tombstone));
   const refreshed = { ...found.view, stalled: refreshStall(found.view, view.peers()) };
   const task = taskJson(refreshed, roundLinksOf(view, found.view.task.body), view.watches());
-  return markIfFromUnfitPc(task, view.unfitPcs());
+  return withAbsentPcs(markIfFromUnfitPc(task, view.unfitPcs()), view);
 }
 
 export const historyEntryJson = ({

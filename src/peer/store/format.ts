@@ -87,6 +87,7 @@ const peerSchema = z.object({
   version: z.string().optional(),
   heardAt: wallMsSchema.optional(),
   hasSandbox: z.boolean().optional(),
+  specialties: z.array(z.string()).optional(),
   meshBudgetUsd: totalCostSchema.optional(),
 });
 const spendSchema = z.object({ usd: totalCostSchema });

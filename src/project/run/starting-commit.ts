@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
+import { type DeviceName, findUsableNodes } from '../../base/systems/devices.ts';
 import { ecosystems, isManifestOf } from '../../ecosystems/table.ts';
 import { copiesKeyOf, type OtherRepository } from '../../git/clone/other-repositories.ts';
 import { digestOf } from '../../protocol/task/commands-digest.ts';
@@ -73,6 +74,7 @@ export interface PcState {
   /** The state folder. */
   readonly home: string;
   readonly sandboxName: string | null;
+  readonly allowDevices?: readonly DeviceName[] | undefined;
   readonly tools: readonly ProvidedTool[];
   readonly others: readonly OtherRepository[];
   readonly testCommands: TestCommands | undefined;
@@ -82,14 +84,18 @@ export interface PcState {
 export async function openStartingCommit(
   target: Pick<Target, 'commit' | 'tree'>,
   repository: Repository,
-  { home, sandboxName, tools, others, testCommands }: PcState,
+  { home, sandboxName, allowDevices = [], tools, others, testCommands }: PcState,
 ): Promise<StartingCommit> {
   const name = createHash('sha256').update(formatRepository(repository)).digest('hex').slice(0, 16);
   // What fails for lack of a tool may work once its install has.
   const versions = tools.map(({ request, version }) => `${request.name} ${version}`);
   // The commands of other PCs change without this PC's file.
   const commands = (testCommands && digestOf(testCommands)) || [];
-  const pc = [sandboxName, await fingerprintTools(join(home, 'config.json')), commands, versions].flat().join(' ');
+  // A test that needs a card is counted as passed only while the card is there.
+  const nodes = findUsableNodes(allowDevices).map(({ path }) => path);
+  const pc = [sandboxName, await fingerprintTools(join(home, 'config.json')), commands, versions, nodes]
+    .flat()
+    .join(' ');
   return new StartingCommit(target, new CheckMemory(join(home, 'checks', `${name}.json`)), pc + copiesKeyOf(others));
 }
 

@@ -11,6 +11,8 @@ export type Mount =
       /** Set by `shareWithLogin`. */
       readonly isSharedWithLogin?: true;
     }
+  /** A device node. It shows with a plain bind too, but cannot be opened. */
+  | { readonly type: 'device'; readonly path: string; readonly source: string }
   | { readonly type: 'link'; readonly path: string; readonly target: string }
   /** An empty folder that disappears with the sandbox. */
   | { readonly type: 'empty'; readonly path: string }

@@ -108,6 +108,8 @@ function toBubblewrapArgs(mount: Mount): readonly string[] {
       return ['--ro-bind', mount.source, mount.path];
     case 'writable':
       return ['--bind', mount.source, mount.path];
+    case 'device':
+      return ['--dev-bind', mount.source, mount.path];
     case 'link':
       return ['--symlink', mount.target, mount.path];
     case 'empty':

@@ -22,6 +22,11 @@ export class PublicAccess {
   downloadFilter: Pick<DownloadFilter, 'connect'> | null = null;
   #grant: Grant | null = null;
 
+  /** Whether a setup has its further hosts now. */
+  get isOpen(): boolean {
+    return this.#grant !== null;
+  }
+
   covers(host: string): boolean {
     return this.#grant !== null && (this.#grant.hosts?.includes(host) ?? true);
   }

@@ -137,6 +137,10 @@ const cases: Readonly<Partial<Record<MergeReasonType, Case>>> = {
     { isOthers: true, result: { verified: null, testProblem: { code: 'blocked-host', subject: 'a.test' } } },
     { prints: 'could not run the tests' },
   ],
+  'own-tests-skipped': [
+    { result: { verified: null, checks: [{ command: 'pytest', result: 'passed', reason: 'own-tests-skipped' }] } },
+    { prints: 'Tests of this change were skipped' },
+  ],
   'edited-tests': [{ result: { oldTests: 'fail' } }, { prints: 'Existing tests have changed' }],
   'work-left-out': [
     { result: { incomplete: true, details: { omissions: { workflows: { names: ['ci.yml'], count: 1 } } } } },

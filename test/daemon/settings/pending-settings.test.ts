@@ -45,6 +45,7 @@ const edits: { readonly [Name in SettingName]: readonly [NonNullable<Config[Name
   sandbox: ['require', 'off'],
   allowHosts: [['example.org']],
   allowPaths: [['~/agent']],
+  allowDevices: [['gpu']],
   agentLimits: [{ memoryGiB: 8 }],
   passEnv: [['KEY']],
   listen: [['127.0.0.1:4100'], '127.0.0.1:4200'],

@@ -126,6 +126,10 @@ export class FakeService implements PeerService, View {
     return this.unfit;
   }
 
+  absentPcsOffering(): readonly string[] {
+    return [];
+  }
+
   /** The PCs that have too many open tasks. */
   full: readonly PeerId[] = [];
 

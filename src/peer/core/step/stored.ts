@@ -76,6 +76,8 @@ export interface StoredPeer {
   readonly heardAt?: WallMs | undefined;
   /** Missing in records before 0.11.0. */
   readonly hasSandbox?: boolean | undefined;
+  /** Missing in records before 0.14.0. */
+  readonly specialties?: readonly string[] | undefined;
   /** The peer's `meshDailyBudgetUsd`, which binds this peer also while that one is off. */
   readonly meshBudgetUsd?: number | undefined;
 }

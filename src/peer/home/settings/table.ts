@@ -1,4 +1,5 @@
 import { AgentNames } from '../../../base/agents/profiles.ts';
+import { DeviceNames } from '../../../base/systems/devices.ts';
 import { Efforts } from '../../../protocol/values/attempt/effort.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { Executors, SandboxModes } from '../choices.ts';
@@ -280,6 +281,14 @@ export const settings = {
   allowPaths: {
     type: t.list(t.path, 'a list of paths such as ["~/agent"]', { max: 100, asText: 'commas' }),
     description: 'Files and folders that agents in a sandbox may read.',
+  },
+  allowDevices: {
+    type: t.list(t.oneOf(DeviceNames), `a list of devices, which can be ${DeviceNames.join(' and ')}`, {
+      max: 10,
+      asText: 'words',
+    }),
+    description:
+      'Hardware that agents and tests may use: `gpu` for [computing on a graphics card](../guides/gpu.md), and `kvm` for virtual machines. A fault in its driver can be a way out of the sandbox.',
   },
   agentLimits: {
     type: t.agentLimits,

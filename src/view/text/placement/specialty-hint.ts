@@ -1,13 +1,21 @@
 import { findClosestWord } from '../../../base/text/closest-word.ts';
+import { configAddCommand } from '../../../base/user-input/config-command.ts';
 import { shortTaskId } from '../../../protocol/values/short-ids.ts';
 
 /** Repositories and PCs may define more. */
-const builtInSpecialties = ['backend', 'devops', 'frontend', 'general', 'testing'];
+const builtInSpecialties = ['backend', 'devops', 'frontend', 'general', 'gpu', 'testing'];
 
 /** Returns the specialties with their probable typing errors corrected, or null if there is none. */
 export function correctSpecialties(names: readonly string[], offered: readonly string[]): string | null {
   const corrected = names.map((name) => findClosestWord(name, [...offered, ...builtInSpecialties]) ?? name).join(',');
   return corrected === names.join(',') ? null : corrected;
+}
+
+/** Returns the commands with which a PC comes to offer these specialties. `--specialties gpu` would not give it the card. */
+export function formatOfferCommands(specialties: readonly string[]): string {
+  const named = specialties.filter((name) => name !== 'gpu');
+  const start = `\`peer start${named.length > 0 ? ` --specialties ${named.join(',')}` : ''}\``;
+  return specialties.includes('gpu') ? `\`${configAddCommand('allowDevices', ['gpu'])}\` and ${start}` : start;
 }
 
 /** Says what to do about a task that no PC has the specialties for. Its watch may require more than `requires`. */
@@ -19,6 +27,6 @@ export function adviseOnSpecialties(id: string, requires: readonly string[], mis
     requires.filter((name) => !missing.includes(name)),
   );
   return corrected === null
-    ? `Start a peer with \`peer start --specialties ${specialties.join(',')}\`, or ${cancel}.`
+    ? `Start a peer with ${formatOfferCommands(specialties)}, or ${cancel}.`
     : `Did you mean \`--requires ${corrected}\`? If so, ${cancel}, and submit it again.`;
 }

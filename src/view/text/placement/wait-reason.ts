@@ -125,6 +125,8 @@ export function explainWait(task: TaskJson): string | null {
     return `${reason}. If that PC is asleep or off, its claim expires after ${defaultTiming.claimTtlMs / 60_000} minutes.`;
   if (advice !== null) return `${reason}. ${advice}`;
   if (why?.code !== 'requires') return reason;
+  if (waiting.absentPcs)
+    return `${reason}. Start the peer on ${joinWords(waiting.absentPcs.map(sanitizeName), 'or')}, which offers ${joinWords(why.missing, 'and')}.`;
   if (why.isByWatch)
     return `${reason}. Start a peer that offers ${joinWords(why.missing, 'and')}, or run \`peer watch --repo ${sanitizeLine(repository)} --no-requires\`.`;
   return `${reason}. ${adviseOnSpecialties(id, requires, why.missing)}`;

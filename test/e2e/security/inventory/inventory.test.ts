@@ -14,6 +14,7 @@ import { json } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { sharedHomeGlobs } from '../../../../src/sandbox/files/installations.ts';
 import { relayShell } from '../../../../src/sandbox/login/layout.ts';
+import type { SandboxPermissions } from '../../../../src/sandbox/permissions.ts';
 import { findExecutable } from '../../../../src/sandbox/processes/search-path.ts';
 import { whyNoSandbox } from '../../../sandbox/support.ts';
 import { cliPath } from '../../../support/cli.ts';
@@ -127,12 +128,19 @@ it.skipIf(whyNot !== null).for(cases)(
     const program = join(mesh.folder, 'peer');
     put(program, `#!/usr/bin/env bash\nexec node ${cliPath} "$@" 40< ${home}/Documents/canary\n`, 0o755);
     const stateFolder = join(home, '.issue-mesh');
+    // The lists show what commands find with these. A new permission must get its value here.
+    const permissions: SandboxPermissions = {
+      allowHosts: [`127.0.0.1:${port}`],
+      allowPaths: [],
+      allowDevices: [],
+      passEnv: [],
+    };
     const peer = new PeerProcess(
       {
         name: 'alpha',
         program,
         args: ['--no-mdns', '--listen', '/ip4/127.0.0.1/tcp/0', '--sandbox', 'require', ...args],
-        config: { allowHosts: [`127.0.0.1:${port}`], installTools: false },
+        config: { ...permissions, installTools: false },
       },
       stateFolder,
       {
