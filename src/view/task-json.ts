@@ -171,7 +171,7 @@ const partsJsonSchema = z.object({
   /** `approved`: no poller has opened their issues yet. `closed`: the parent's issue is closed. */
   state: z.enum(['proposed', 'approved', 'running', 'stopped', 'closed']),
   list: z.array(partJsonSchema),
-  /** Of a proposal: the budget that each part and the last agent would get. Null means no limit. */
+  /** Of a proposal: the budget that each part and the last agent would get. Null means the default budget. */
   budgetUsd: costUsdSchema.exactOptional(),
 });
 export type PartsJson = z.infer<typeof partsJsonSchema>;
