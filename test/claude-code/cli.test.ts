@@ -171,7 +171,7 @@ function accountKept(): number {
 /** A run of one call that has used so much. */
 const accountedFor = async (model: string, usage: Partial<TurnUsage>, moreUsage: Partial<Messages.Usage> = {}) => {
   const url = await start(conversation([turn([says('all done')], { usage, moreUsage })]));
-  const changes = { specialist: { model }, limits: { costUsd: 1_000 }, confine: keepLines };
+  const changes = { specialist: { model }, limits: { costUsd: 1_000, billedUsd: 1_000 }, confine: keepLines };
   await bench.run(realExecutor(url, { ANTHROPIC_API_KEY: 'a key' }), changes);
   return { metered: usages().at(-1)?.costUsd, account: accountKept() };
 };

@@ -31,7 +31,7 @@ import { claudeTools } from '../support/agents/claude-tools.ts';
 import { cliCache } from '../support/agents/other-cli.ts';
 import { renewedLogin } from '../support/agents/vendors.ts';
 import { messagesApi } from '../support/messages-api/kind.ts';
-import { badKey, conversation, says, turn, uses } from '../support/messages-api/script.ts';
+import { conversation, refusal, says, turn, uses } from '../support/messages-api/script.ts';
 import { isLongRun, leftToLongRun } from '../support/vitest/long-run.ts';
 import { waitFor } from '../support/wait.ts';
 import { claudePath } from './support.ts';
@@ -444,8 +444,10 @@ describe.skipIf(reason !== null)(reason ?? "Claude Code in the login's sandbox",
   });
 
   test.for(Object.entries(inject('claudePaths')))('%s renews a login that expires in mid-run', async ([, path]) => {
+    // Claude Code 2.1.361 renews only after this message.
+    const expired = refusal(401, 'authentication_error', 'OAuth token has expired.');
     const wrapScript: SubscriberTask['wrapScript'] = (script) => (call) =>
-      call.turnsSoFar > 0 && call.key !== renewedLogin.claude ? badKey() : script(call);
+      call.turnsSoFar > 0 && call.key !== renewedLogin.claude ? expired : script(call);
     const { home } = await run({ steps: [bash('true'), commit], wrapScript }, path);
     expect(readFileSync(join(home, '.claude/.credentials.json'), 'utf8')).toContain(renewedLogin.refreshToken);
   });

@@ -64,7 +64,7 @@ test('Codex has the standing rules after a compaction', async () => {
   await using api = await responsesApi.start(() => turns.shift() ?? turn([says('all done')]));
   await bench.run(realCodex(newest, { key: keyOf('a key'), baseUrl: api.url }), {
     standingRules,
-    limits: { costUsd: 100 },
+    limits: { billedUsd: 100 },
   });
   const request = JSON.stringify(api.calls.at(-1)?.body);
   expect(api.calls.length).toBeGreaterThan(2);

@@ -60,7 +60,7 @@ export const claudeCodeConversations: ConversationStore = {
     return { entries: parseEntries(transcript), model: lastModelOf(entries), toolResults };
   },
 
-  adopt(conversation, file, cwd) {
+  async adopt(conversation, file, { cwd }) {
     const relocate = (entry: Entry): readonly Entry[] =>
       parseEntries(relocateToolResults(JSON.stringify(entry), toolResultsFolderOf(file)));
     return withOwnModel(conversation)

@@ -46,8 +46,8 @@ export interface ConversationStore {
    * @throws CliError if a part is missing.
    */
   read(folder: string, path: string): Promise<Conversation>;
-  /** Makes a conversation from the mesh the user's own. It is about to be stored as `file`, and continued in `cwd`. */
-  adopt(conversation: Conversation, file: string, cwd: string): readonly Entry[];
+  /** Makes a conversation from the mesh the user's own. It is about to be stored as `file`, and continued in `shell`. */
+  adopt(conversation: Conversation, file: string, shell: ShellContext): Promise<readonly Entry[]>;
   formatResumeCommand(id: string, model: string | null): string;
 }
 

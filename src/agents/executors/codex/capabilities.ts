@@ -18,6 +18,8 @@ const requiredOptions = ['--json', '--cd', '--skip-git-repo-check'];
 export interface CodexVersion {
   /** For example, `0.177.3`. */
   readonly version: string;
+  /** Versions with `--web-search` warn about the older way to choose the search. */
+  readonly hasSearchOption: boolean;
 }
 
 /** Probes the CLI for its version, and checks that it supports the required options. */
@@ -31,6 +33,6 @@ export async function probeCodexVersion(
   if (typeof version !== 'string') return version;
   const missingOption = requiredOptions.find((option) => !help.stdout.includes(option));
   return missingOption === undefined
-    ? { version }
+    ? { version, hasSearchOption: help.stdout.includes('--web-search') }
     : unsupportedVersionReason(codex, `Codex ${version} has no option ${missingOption}`);
 }

@@ -16,12 +16,13 @@ import {
   noBuiltInSandbox,
   probeBuiltInSandbox,
 } from './built-in-sandbox.ts';
+import type { CodexVersion } from './capabilities.ts';
 import { environmentId, setUpLoginSandbox } from './login-sandbox.ts';
 import type { ModelConfig } from './model.ts';
 import { prepareSession } from './session.ts';
 import type { CodexSettings } from './settings.ts';
 
-export interface CodexCli {
+export interface CodexCli extends Pick<CodexVersion, 'hasSearchOption'> {
   readonly file: string;
   readonly modelConfig: ModelConfig;
   /** The API proxy. Null if the CLI uses its own login. */
@@ -63,11 +64,13 @@ export async function buildCodexCommand(
     ...(await buildShellConfig(folder)),
   };
   const { stringify } = await import('smol-toml');
+  // A live search has OpenAI open any address, past the sandbox.
+  const searchMode = context.allowsEveryHost === true ? 'live' : 'cached';
   const configure = async (sandbox: CodexSandbox): Promise<SupervisedCommand> => {
     await writeFreshFile(join(codexHome, 'config.toml'), stringify({ ...config, ...sandbox.config, ...access.config }));
     return {
       file: cli.file,
-      args: buildCodexArgs(sandbox, context.allowsEveryHost === true, resumedId),
+      args: buildCodexArgs({ ...sandbox, hasSearchOption: cli.hasSearchOption }, searchMode, resumedId),
       cwd,
       env: { ...buildAgentEnvironment(tmpDir), ...sandbox.env, CODEX_HOME: toSandboxPath(codexHome), ...access.env },
       processTag,
@@ -84,15 +87,15 @@ export async function buildCodexCommand(
 
 /**
  * Builds the CLI's arguments. Always names the working directory and the permissions, because a resumed conversation would
- * otherwise keep those that it had on another PC. A live search has OpenAI open any address, past the sandbox.
+ * otherwise keep those that it had on another PC.
  */
 export const buildCodexArgs = (
-  { cwd, args }: Pick<CodexSandbox, 'cwd' | 'args'>,
-  allowsEveryHost: boolean,
+  { cwd, args, hasSearchOption }: Pick<CodexSandbox & CodexCli, 'cwd' | 'args' | 'hasSearchOption'>,
+  searchMode: 'cached' | 'live',
   resumedId: string | null,
 ): readonly string[] => [
   ...['exec', '--json', '--skip-git-repo-check', ...args, '--cd', cwd],
-  ...['-c', `web_search=${allowsEveryHost ? 'live' : 'cached'}`],
+  ...(hasSearchOption ? ['--web-search', searchMode] : ['-c', `web_search=${searchMode}`]),
   ...(resumedId === null ? [] : ['resume', resumedId]),
   '-',
 ];

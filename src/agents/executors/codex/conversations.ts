@@ -12,6 +12,8 @@ import {
   uuidPattern,
   withFields,
 } from '../cli/conversation-store.ts';
+import { readUserConfig } from './login.ts';
+import { readCodexSettings } from './settings.ts';
 
 /** The first line of a transcript. */
 const headerSchema = z.object({
@@ -70,11 +72,13 @@ export const codexConversations: ConversationStore = {
     return { entries: withoutSettings(entries, {}), model, toolResults: new Map() };
   },
 
-  adopt: ({ entries }, _file, cwd) =>
-    withoutSettings(
-      entries.filter((entry) => !instructionsSchema.safeParse(entry).success),
-      { cwd },
-    ),
+  async adopt({ entries }, _file, { cwd, env }) {
+    // The user's Codex refuses to resume a conversation that names none of its providers.
+    const config = await readUserConfig(readCodexSettings(env));
+    const provider = ('problem' in config ? undefined : config.model_provider) ?? 'openai';
+    const ownEntries = entries.filter((entry) => !instructionsSchema.safeParse(entry).success);
+    return withoutSettings(ownEntries, { cwd, model_provider: provider });
+  },
 };
 
 /** Joins a fork and its parents into one transcript. Byte offsets between files would not survive the redaction. */
@@ -112,7 +116,7 @@ const withoutSettings = (entries: readonly Entry[], headerFields: Entry): readon
     .filter((entry) => !settingsSchema.safeParse(entry).success)
     .map((entry) =>
       entry.type === 'session_meta'
-        ? withFields(entry, 'payload', { ...headerFields, model_provider: undefined })
+        ? withFields(entry, 'payload', { model_provider: undefined, ...headerFields })
         : entry,
     )
     .map((entry, ordinal) => ('ordinal' in entry ? { ...entry, ordinal } : entry));

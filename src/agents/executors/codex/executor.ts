@@ -101,7 +101,13 @@ export class CodexExecutor implements Executor {
     const proxyAccess = login.type === 'own' ? null : codexProxyAccess(absentProxy);
     const { command, sandboxNeeds } = await buildCodexCommand(
       context,
-      { file: executable.file, settings: this.#settings, proxyAccess, modelConfig },
+      {
+        file: executable.file,
+        hasSearchOption: cli.hasSearchOption,
+        settings: this.#settings,
+        proxyAccess,
+        modelConfig,
+      },
       { resumedId: null, text: '' },
     );
     // Both commands read the config.toml that a task would get.
@@ -202,6 +208,7 @@ export class CodexExecutor implements Executor {
       context,
       {
         file: executable.file,
+        hasSearchOption: runState.hasSearchOption,
         settings: this.#settings,
         proxyAccess,
         modelConfig: await this.#chooseModel(context, runState),

@@ -64,7 +64,7 @@ export async function importConversation(shell: ShellContext, session: SavedSess
   const id = localIds.has(saved.id) ? deriveUuid(session.commit + shell.cwd) : saved.id;
   if (!localIds.has(id)) {
     const target = join(folder, store.transcriptPathFor(saved.path.replace(saved.id, id), shell.cwd));
-    const conversation = { ...saved, entries: store.adopt(saved, target, shell.cwd) };
+    const conversation = { ...saved, entries: await store.adopt(saved, target, shell) };
     await writeConversation(target, conversation, (text) => withoutMeshRules(text).replaceAll(saved.id, id));
   }
   return store.formatResumeCommand(id, saved.model);

@@ -15,15 +15,12 @@ test.each([
 });
 
 test.for([
-  [false, 'cached'],
-  [true, 'live'],
-] as const)(
-  'a resumed conversation gets its folder, permissions and search anew (every host: %s)',
-  ([isOpen, mode]) => {
-    const args = buildCodexArgs({ cwd: '/clone', args: ['--sandbox', 'own'] }, isOpen, 'an-id');
-    expect(args.slice(3).join(' ')).toBe(`--sandbox own --cd /clone -c web_search=${mode} resume an-id -`);
-  },
-);
+  [false, '-c web_search=cached'],
+  [true, '--web-search cached'],
+] as const)('a resumed conversation gets its folder, permissions and search anew (%#)', ([hasSearchOption, search]) => {
+  const args = buildCodexArgs({ cwd: '/clone', args: ['--sandbox', 'own'], hasSearchOption }, 'cached', 'an-id');
+  expect(args.slice(3).join(' ')).toBe(`--sandbox own --cd /clone ${search} resume an-id -`);
+});
 
 const own = { model: 'gpt-own', model_reasoning_effort: 'high', model_context_window: 64_000 };
 
