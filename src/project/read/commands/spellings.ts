@@ -13,35 +13,35 @@ import { listCommands, replaceCommands, type ScriptCommand, withoutCommands } fr
 import type { Tree } from '../../../ecosystems/tree.ts';
 import { checksFile } from '../../../protocol/checks.ts';
 import type { Project } from '../projects.ts';
-import { addsOnlyReportsTo } from '../stand-ins.ts';
 import type { CiJob, CiStep } from '../workflows/workflow.ts';
 import { coversCommand, findRole, isSameCommand } from './commands.ts';
-import { findSoleRecipe, readMakefile } from './make-recipes.ts';
-import { doTheSame, findKnownRole } from './script-programs.ts';
-
-interface Commits {
-  readonly start: Tree;
-  readonly tree: Tree;
-}
+import { type Commits, compareCommands } from './compare-commands.ts';
+import { expandCommand } from './expand-command.ts';
+import { isLinter, isNeutral } from './linters.ts';
 
 /** The projects of the base commit, and those of the change. */
 type Projects = Readonly<Record<'before' | 'after', readonly Project[]>>;
 
 /** The repository's checks file runs as it is written. */
-export async function withOwnSpellings(jobs: readonly CiJob[], { before, after }: Projects, commits: Commits) {
-  const suites = before.flatMap(({ ecosystem, suites }) => (ecosystem === javascript ? suites : []));
-  const otherSuites = before.flatMap(({ ecosystem, suites }) => (ecosystem === make ? [] : suites));
-  const changedSuites = after.flatMap((project) => project.suites);
-  const toSteps = async (step: CiStep, job: CiJob): Promise<readonly CiStep[]> =>
-    (await inlineRecipe(step, job, otherSuites, commits)) ??
-    respellArguments(step, otherSuites, changedSuites, commits.start) ??
-    (runsAsCi(step, job) ? respell(step, suites, commits) : [step]);
+export async function withOwnSpellings(jobs: readonly CiJob[], projects: Projects, commits: Commits) {
+  const suites = projects.before.flatMap(({ ecosystem, suites }) => (ecosystem === javascript ? suites : []));
   const toJob = async (job: CiJob): Promise<CiJob> => {
-    const steps = job.steps.map((step) => toSteps(step, job));
-    const respelled = (await Promise.all(steps)).flat();
-    return { ...job, steps: await Promise.all(respelled.map((step) => withKnownRoles(step, suites, commits.start))) };
+    const steps = (await Promise.all(job.steps.map((step) => withOwnSpelling(step, job, projects, commits)))).flat();
+    return { ...job, steps: await Promise.all(steps.map((step) => withKnownRoles(step, suites, commits.start))) };
   };
   return Promise.all(jobs.map((job) => (job.id.startsWith(checksFile) ? job : toJob(job))));
+}
+
+/** Returns undefined if the scripts do not tell, so that their names must. */
+async function findKnownRole({ text, folder }: ScriptCommand, suites: readonly TestSuite[], start: Tree) {
+  for (const own of suites.filter((one) => one.folder === folder)) {
+    const { type } = await compareCommands(text, own, start, { start, envNames: [] });
+    if (type === 'same' || type === 'contains') return 'test' as const;
+  }
+  const programs = await expandCommand(start, { name: text, folder }, { start, envNames: [] });
+  const isScript = programs.every((one) => one.text !== text);
+  const onlyLints = programs.some(isLinter) && programs.every((one) => isLinter(one) || isNeutral(one));
+  return isScript && onlyLints ? ('lint' as const) : undefined;
 }
 
 /** `npm run verify` may run the tests, and `npm run test:types` none. */
@@ -64,73 +64,32 @@ function findPlainCall({ text, words }: ScriptCommand): string | undefined {
   return /^[\w\s@:=.,/-]+$/.test(call) && text.endsWith(call) && !/[|&]/.test(text) ? call : undefined;
 }
 
-async function respell(step: CiStep, suites: readonly TestSuite[], { start, tree }: Commits) {
+async function withOwnSpelling(step: CiStep, job: CiJob, { before, after }: Projects, { start, tree }: Commits) {
   const [command, ...otherTests] = step.commands.filter((one) => findRole(one) === 'test');
   const call = command && findPlainCall(command);
   if (command === undefined || call === undefined || otherTests.length > 0 || step.leftOut) return [step];
   // Only as a whole step does the own command get the option that ends its runner.
   const isWholeStep = step.commands.length === 1 && step.conditions.length === 0 && !step.script.includes('$');
-  const candidates = suites.filter(
-    ({ folder, promptLine }) => folder === command.folder && (isWholeStep || !promptLine),
-  );
+  const candidates = before
+    .filter(({ ecosystem }) => ecosystem !== make && (ecosystem !== javascript || runsAsCi(step, job)))
+    .flatMap(({ suites }) => suites)
+    .filter(({ folder, promptLine }) => folder === command.folder && (isWholeStep || !promptLine));
+  if (candidates.some((own) => isSameCommand(command, own))) return [step];
+  const assignedNames = command.assignments.map((text) => text.replace(/=.*/s, ''));
+  const certainty = { start, envNames: [...Object.keys({ ...job.env, ...step.env }), ...assignedNames] };
   for (const own of candidates) {
-    if (isSameCommand(command, own) || !(await doTheSame(call, own, start))) continue;
-    const toOwn = (text: string): string => text.replace(call, () => own.name);
+    const { type, spelling } = await compareCommands(call, own, start, certainty);
+    if (spelling === undefined || (type !== 'same' && coversCommand(command, own))) continue;
+    const toOwn = (text: string): string => text.replace(call, () => spelling);
     const script = replaceCommands(step.script, [command], ({ text }) => toOwn(text));
     const respelled = { ...withScript(step, script), name: toOwn(step.name) };
-    return (await doTheSame(call, own, tree)) ? [respelled] : [respelled, toWrittenStep(step, command)];
+    const changed = after
+      .flatMap(({ suites }) => suites)
+      .find((one) => one.folder === own.folder && one.name === own.name);
+    const isStillSame = changed && (await compareCommands(call, changed, tree, certainty)).spelling === spelling;
+    return isStillSame ? [respelled] : [respelled, toWrittenStep(step, command)];
   }
   return [step];
-}
-
-/** Returns the command with the redundant arguments of `own`, if it then runs the same tests as `own`. */
-function withOwnArguments(command: ScriptCommand, own: TestSuite, start: Tree): string | undefined {
-  const { redundantArguments = [] } = own;
-  // In `--cov tests`, the folder is the value of an option.
-  const isValue = (word: string, previous = ''): boolean =>
-    !word.startsWith('-') && /^-(?![vq]+$)[^=]*$/.test(previous);
-  const words = [
-    ...command.words.filter((word, at) => !redundantArguments.includes(word) || isValue(word, command.words[at - 1])),
-    ...own.name.split(' ').filter((word) => redundantArguments.includes(word)),
-  ];
-  const respelled = { ...command, words };
-  if (own.folder !== command.folder || words.includes('--') || coversCommand(command, own)) return undefined;
-  const runsOwn = coversCommand(respelled, own) || addsOnlyReportsTo(own, respelled, start.subtree(own.folder));
-  return runsOwn && words.join() !== command.words.join() ? words.join(' ') : undefined;
-}
-
-/** Returns null unless the step's one test command differs from one of `before` in a redundant argument. */
-function respellArguments(step: CiStep, before: readonly TestSuite[], after: readonly TestSuite[], start: Tree) {
-  const [command, ...otherTests] = step.commands.filter((one) => findRole(one) === 'test');
-  const call = command && findPlainCall(command);
-  if (command === undefined || call === undefined || otherTests.length > 0 || step.leftOut) return null;
-  const [line, lineOfChange] = [before, after].map((suites) =>
-    suites.map((own) => withOwnArguments(command, own, start)).find(Boolean),
-  );
-  if (line === undefined) return null;
-  const toOwn = (text: string): string => text.replace(call, () => line);
-  const script = replaceCommands(step.script, [command], ({ text }) => toOwn(text));
-  const respelled = { ...withScript(step, script), name: toOwn(step.name) };
-  return line === lineOfChange ? [respelled] : [respelled, toWrittenStep(step, command)];
-}
-
-/** Returns null unless the step's one test command is a Make target that only runs one of `suites`. */
-async function inlineRecipe(step: CiStep, job: CiJob, suites: readonly TestSuite[], { start, tree }: Commits) {
-  const [command, ...otherTests] = step.commands.filter((one) => findRole(one) === 'test');
-  if (command?.words[0] !== 'make' || otherTests.length > 0 || step.leftOut) return null;
-  const candidates = suites.filter(({ folder }) => folder === command.folder);
-  if (candidates.some((own) => isSameCommand(command, own))) return null;
-  const folder = start.subtree(command.folder);
-  const makefile = await readMakefile(folder);
-  const recipe = findSoleRecipe(command, makefile, Object.keys({ ...job.env, ...step.env }));
-  const runsOwn = (one: ScriptCommand) =>
-    candidates.some((own) => coversCommand(one, own) || addsOnlyReportsTo(own, one, folder));
-  if (recipe === undefined || !runsOwn(recipe)) return null;
-  const script = replaceCommands(step.script, [command], () => recipe.text);
-  const inlined = { ...withScript(step, script), name: step.name.replace(command.text, () => recipe.text) };
-  // An edit anywhere in the Makefile can break the target.
-  const isEdited = makefile !== (await readMakefile(tree.subtree(command.folder)));
-  return isEdited ? [inlined, toWrittenStep(step, command)] : [inlined];
 }
 
 const withScript = (step: CiStep, script: string): CiStep => ({

@@ -37,7 +37,7 @@ const maySettingsStopEarly = memoize(async (project: Tree): Promise<boolean> => 
 
 export async function isOneWholeRun(project: Tree, command: ProjectCommand): Promise<boolean> {
   const [program, ...others] = await expandCommand(project.root, command);
-  if (program === undefined || others.length > 0 || /[|&;]/.test(program.text)) return false;
+  if (program === undefined || others.length > 0 || !program.mustPass) return false;
   if (!runnerPattern.test(program.words.join(' ')) || mayStopEarly(program.text)) return false;
   return !(await maySettingsStopEarly(project));
 }
