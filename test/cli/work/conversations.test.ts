@@ -148,7 +148,9 @@ describe('a conversation of Codex', () => {
     const session = join(desk.folder, 'session');
     write(session, { [`sessions/${rollout(id(1))}`]: jsonLines([header({ cwd: '/code/widgets' }), ...settings]) });
     expect(await importSession('codex', session, desk.folder, laptop)).toBe(`codex --cd . resume ${id(1)}`);
-    expect(Object.values(filesIn(join(desk.folder, '.codex')))).toEqual([jsonLines([header({ cwd: laptop })])]);
+    expect(Object.values(filesIn(join(desk.folder, '.codex')))).toEqual([
+      jsonLines([header({ cwd: laptop, model_provider: 'openai' })]),
+    ]);
   });
 });
 
