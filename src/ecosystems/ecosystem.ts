@@ -133,6 +133,24 @@ export interface Registries {
   readonly forSetup?: readonly string[];
 }
 
+/** A shell script that starts one test runner, and the changed test files of its commit. Paths are relative to the clone. */
+export interface NarrowRequest {
+  readonly script: string;
+  readonly folder: string;
+  readonly root: Tree;
+  readonly paths: readonly string[];
+}
+
+/** How a language's runners run only some test files. */
+export interface Narrowing {
+  /** Matches the files of test cases, which only a runner loads. A helper is not among them. */
+  readonly caseFiles: RegExp;
+  /** Matches the commands that start such a runner, without a launcher such as `npx`. */
+  readonly runners: RegExp;
+  /** Returns a script that runs only these files, as far as the written one runs them. Null if that is not certain. */
+  readonly narrow: (request: NarrowRequest) => Promise<string | null>;
+}
+
 /** All that the peer knows about one kind of project. Patterns match paths relative to the project. */
 export interface Ecosystem {
   readonly name: string;
@@ -155,6 +173,8 @@ export interface Ecosystem {
   readonly inlineTests: RegExp | null;
   /** Matches the programs that run only its tests. Null if any language may drive them, as with C. */
   readonly runners: RegExp | null;
+  /** Without it, the old tests and the proof run the whole suite. */
+  readonly narrowing?: Narrowing;
   readonly ciWords: CiWords;
   readonly plainCommands: PlainCommands;
   /** Each matches the name in a line that reports a failed test, for runners that use none of the common forms. */

@@ -52,6 +52,8 @@ export type StepResult = Pick<Step, 'id' | 'name' | 'folder' | 'role'> & {
   readonly overwrittenPaths?: readonly string[];
   /** Set for a detected build: the id of the step that has run it. */
   readonly builtForId?: string;
+  /** Set for tests that have passed on the change: how only the changed test files have ended afterwards. */
+  readonly narrowRun?: StepResult;
 } & (
     | { readonly type: 'passed' | 'skipped' | 'no-tests' }
     | { readonly type: 'lacks-program'; readonly program: string | null }
@@ -114,7 +116,7 @@ export interface FailureSummary {
   readonly failedTestKeys?: readonly string[];
   /** The first error messages, for people to read. */
   readonly errors: readonly string[];
-  /** The test files that could not be loaded, so that their tests are in no count. For people to read. */
+  /** The test files that could not be loaded, so that their tests are in no count. */
   readonly unloadedFiles?: readonly string[];
   /** The last program that the output calls missing. `docker` also stands for its daemon. For people to read. */
   readonly missingProgram?: string | null;
@@ -208,6 +210,14 @@ export const listFailedBuilds = (strategy: readonly TestRun[], results: Results)
   strategy.flatMap(({ jobId }) => results[jobId]?.steps ?? []).filter(({ builtForId }) => builtForId !== undefined);
 
 export const hasPassed = (step: StepResult | undefined): boolean => step?.type === 'passed' || step?.type === 'rewrote';
+
+/** Unlike the exit code, this is not set by a coverage threshold. */
+export const failsTests = (step: StepResult): boolean =>
+  step.type === 'failed' && Boolean(step.tests?.failed || step.failure.summary.unloadedFiles?.length);
+
+/** A file that has reported no test is no passed test. */
+export const passesAnyTest = ({ tests }: StepResult): boolean =>
+  (tests?.passed ?? 0) > (tests?.silentFiles?.length ?? 0);
 
 /** Whatever a step is called, it runs tests if it counts them. */
 export const runsTests = ({ role, tests }: StepResult): boolean => role === 'test' || tests !== null;

@@ -5,6 +5,7 @@ import { jsonManifest } from '../file-parts.ts';
 import type { Tree } from '../tree.ts';
 import { lacksBuildOutput, needsBuild, testFilePattern, turboBuildsFor } from './build.ts';
 import { findInstallScripts, findOwnInstallParts, readInstallParts } from './install.ts';
+import { createNarrowing } from './narrowing.ts';
 import {
   dependenciesOf,
   findAffectedMembers,
@@ -56,6 +57,7 @@ export const javascript: Ecosystem = {
   testFiles: testFilePattern,
   inlineTests: null,
   runners: /^(?:p?np[mx]|yarn|bunx?|node|deno|jest|vitest|mocha)$/,
+  narrowing: createNarrowing(detectPackageManager),
   ciWords: {
     installers: /p?npm|yarn|bun|corepack/,
     ownInstalls: null,

@@ -1,9 +1,7 @@
 /** A test script for people may wait for changes after its tests. `CI=true` stops only the runners that do so unasked. */
-import { posix } from 'node:path';
-import { shellQuote } from '../../base/console-text.ts';
 import type { Workspace } from './install.ts';
-import type { NodePackage } from './package.ts';
-import { type FollowedCommand, listPrograms, loadShellParser, type ScriptRun, withHooks } from './scripts.ts';
+import { createScriptEditor } from './script-editor.ts';
+import { type FollowedCommand, listPrograms, type ScriptRun } from './scripts.ts';
 
 const runners: readonly { readonly watches: RegExp; readonly option: string }[] = [
   { watches: /\bng (?:test|t)\b(?!.*--(?:no-watch|watch[= ]false))/, option: '--watch=false' },
@@ -50,37 +48,9 @@ export function findSingleRunOption(run: ScriptRun): string | undefined {
  * script's own commands, in which each runner ends after one run. Returns null if no runner would wait.
  */
 export async function expandWatchingScript(workspace: Pick<Workspace, 'root' | 'manager'>, start: ScriptRun) {
-  const { replaceCommands } = await loadShellParser();
-  const waits = (run: ScriptRun): boolean => listPrograms(run).some((one) => findOptionFor(one) !== undefined);
-
-  function toLine(run: ScriptRun): string {
-    const { manager, root } = workspace;
-    const separator = manager === 'npm' && run.args.length > 0 ? ['--'] : [];
-    if (!waits(run)) return [manager, 'run', shellQuote(run.name), ...separator, ...run.args].join(' ');
-    const commands = replaceCommands(run.script, run.commands, toText);
-    // A comment at the end would hide the parenthesis.
-    const body = `(${toPathLine(root, run.pkg)} && ${commands}${commands.includes('#') ? '\n' : ''})`;
-    return withHooks(run)
-      .map((one) => (one === run ? body : toLine(one)))
-      .join(' && ');
-  }
-
-  function toText(command: FollowedCommand): string {
-    const { written, redirects, wrapper, runs, folder, text } = command;
+  const { edits, toLine } = await createScriptEditor(workspace, (command) => {
     const option = findOptionFor(command);
-    if (option !== undefined) return [...written, option, ...redirects].join(' ');
-    if (!runs.some(waits)) return text;
-    const toPath = ({ pkg }: ScriptRun) => shellQuote(`./${posix.relative(folder, pkg.tree.folder)}`);
-    const line = runs.map((run) => `(cd ${toPath(run)} && ${toLine(run)})`).join(' && ');
-    return [...wrapper, wrapper.length > 0 ? `sh -c ${shellQuote(line)}` : `{ ${line}; }`, ...redirects].join(' ');
-  }
-
-  return waits(start) ? toLine(start) : null;
-}
-
-/** A package manager gives a script the programs of its package and of the workspace. */
-function toPathLine(root: NodePackage, { tree }: NodePackage): string {
-  const folders = new Set(['', posix.relative(tree.folder, root.tree.folder)]);
-  const dirs = [...folders].map((folder) => `"$PWD"/${shellQuote(posix.join(folder, 'node_modules/.bin'))}`);
-  return `PATH=${dirs.join(':')}:"$PATH"`;
+    return option === undefined ? undefined : [...command.written, option];
+  });
+  return edits(start) ? toLine(start) : null;
 }

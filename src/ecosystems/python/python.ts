@@ -13,6 +13,7 @@ import {
   isSetupModule,
   requirementsFilePattern,
 } from './manifests.ts';
+import { pytestNarrowing } from './narrowing.ts';
 import { findReinstallCommand, readOwnDependencies } from './own-packages.ts';
 import { createPythonPathScript } from './python-path.ts';
 
@@ -34,6 +35,7 @@ export const python: Ecosystem = {
   testFiles: testFilePattern,
   inlineTests: null,
   runners: /^(?:python[\d.]*|py\.?test|uvx?|poetry|pdm|pipenv|hatch|[tn]ox|coverage|manage\.py)$/,
+  narrowing: pytestNarrowing,
   ciWords: {
     installers: /pip3?|pipx|poetry|pdm|uv/,
     ownInstalls: /(?:poetry|pdm) (?:install|sync|config|info)|uv (?:sync|venv|python)|python3? -m venv/,

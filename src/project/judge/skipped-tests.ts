@@ -4,15 +4,23 @@
  */
 import type { CheckProblem } from '../../protocol/check-causes.ts';
 import { formatWithFolder, stepIdsOf, type TestRun, usualStrategyOf } from '../pipeline.ts';
-import { hasPassed, type StepResult } from '../results.ts';
-import { countGain, type SuiteInput, type SuiteJudgement, skipsMore, stepsOf } from './suite.ts';
+import { failsTests, hasPassed, passesAnyTest, runsTests, type StepResult } from '../results.ts';
+import { countGain, countOf, type SuiteInput, type SuiteJudgement, skipsMore, stepsOf } from './suite.ts';
 import { toProblemSubject } from './verdict.ts';
 
 const cause = { code: 'own-tests-skipped', subject: '' } as const;
 
-/** Whether more tests are skipped than on the base commit, and no more pass. */
+/** Whether the runs of only the changed test files have skipped all. A module that skips at import counts as one test. */
+function skipsChangedFiles(strategy: readonly TestRun[], { change }: SuiteInput): boolean {
+  const runs = stepsOf(strategy, change)
+    .filter(runsTests)
+    .map(({ narrowRun }) => narrowRun);
+  return runs.some((run) => run?.tests?.skipped) && runs.every((run) => run && !passesAnyTest(run) && !failsTests(run));
+}
+
+/** Whether no more tests pass than on the base commit, and either more are skipped, or all of the changed test files. */
 export const skipsNewTests = (strategy: readonly TestRun[], input: SuiteInput): boolean =>
-  countGain(strategy, input) <= 0 && skipsMore(strategy, input);
+  countGain(strategy, input) <= 0 && (skipsMore(strategy, input) || skipsChangedFiles(strategy, input));
 
 /**
  * Lists the passed steps that may run the same tests as `strategy` under other conditions, such as a job with a database. The
@@ -32,7 +40,14 @@ export function listOtherTestRuns(strategy: readonly TestRun[], { pipeline, chan
 }
 
 function skipsOwnTests(strategy: readonly TestRun[], input: SuiteInput): boolean {
-  const hasRunThem = (run: TestRun): boolean => countGain([run], input) > 0 && !skipsMore([run], input);
+  const skipped = countOf(stepsOf(strategy, input.change), 'skipped') ?? 0;
+  // An edited test adds to no count. Without a narrow run, only fewer skipped tests speak for the other job.
+  const runsEditedTests = (step: StepResult): boolean =>
+    step.narrowRun ? passesAnyTest(step.narrowRun) : (step.tests?.skipped ?? skipped) < skipped;
+  const hasRunThem = (run: TestRun): boolean =>
+    !skipsMore([run], input) &&
+    (countGain([run], input) > 0 ||
+      (!skipsMore(strategy, input) && stepsOf([run], input.change).some(runsEditedTests)));
   return skipsNewTests(strategy, input) && !listOtherTestRuns(strategy, input).some(hasRunThem);
 }
 

@@ -2,7 +2,7 @@
 import { listFailedDownloads } from '../judge/browsers.ts';
 import { compareSummaries } from '../judge/failures.ts';
 import { commandNotFoundCode, findFailedService, isBlamed, isFailedDownload } from '../judge/step.ts';
-import { findNeededRuns, type SuiteInput } from '../judge/suite.ts';
+import { chooseStrategy, findNeededRuns, type SuiteInput } from '../judge/suite.ts';
 import { dependencyJobsOf, type Job, type Step, stepIdsOf, stepsThrough } from '../pipeline.ts';
 import {
   blockedHostsOf,
@@ -169,8 +169,14 @@ function planComparison(changedJob: Job, testIds: readonly string[], state: Plan
 /** Retries each failed step once. Does not retry a step whose install failed or that timed out, because it would fail again. */
 function planRetry(job: Job, testIds: readonly string[], state: PlanState): PlannedJob | null {
   const { change, hasOverlapped } = state;
-  // Tests that compete for the cores can fail on both commits.
-  const wasCrowded = ({ id, tests }: StepResult) => hasOverlapped && testIds.includes(id) && tests?.failed;
+  const replacedIds = stepIdsOf(
+    state.pipeline.suites.flatMap((suite) =>
+      chooseStrategy(suite, state) === suite.primaryStrategy ? [] : suite.primaryStrategy,
+    ),
+  );
+  // Tests that compete for the cores can fail on both commits. That no longer matters once CI's own jobs have passed.
+  const wasCrowded = ({ id, tests }: StepResult) =>
+    hasOverlapped && testIds.includes(id) && tests?.failed && !replacedIds.includes(id);
   const failed = (change[job.id]?.steps ?? [])
     .filter((step) => step.type === 'failed' && !lacksInstall(step) && !isTimeout(step))
     .filter((step) => isBlamed(step, state) || wasCrowded(step));

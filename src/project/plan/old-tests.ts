@@ -4,8 +4,9 @@ import { chooseStrategies, chooseStrategy, findNeededRuns, stepsOf } from '../ju
 import type { Verdict } from '../judge/verdict.ts';
 import { isUnaffectedBy, type Suite, stepIdsOf, type TestRun, usualStrategyOf } from '../pipeline.ts';
 import { listEditedPaths } from '../read/test-edits.ts';
-import { hasPassed, type StepResult } from '../results.ts';
+import { failsTests, hasPassed, type StepResult } from '../results.ts';
 import { withoutFailedInstalls } from './job-parts.ts';
+import { chooseWidth, findWholeResults } from './narrow-runs.ts';
 import { findEnded, type PlannedStrategy, type PlanState, toKey } from './state.ts';
 
 /** The old tests may start beside the change's tests. Tests that are still running have not gone quiet. */
@@ -44,7 +45,8 @@ function chooseOldStrategies(state: PlanState): readonly TestRun[] {
 export function planOldTests(state: PlanState): readonly PlannedStrategy[] {
   if (state.oldTestsPipeline === null || chooseStrategies(state).length === 0 || !needsOldTests(state)) return [];
   const strategy = withoutFailedInstalls(chooseOldStrategies(state), state.change);
-  return [{ type: 'old-tests', key: toKey('old-tests', stepIdsOf(strategy)), strategy, limitMs: Infinity }];
+  const key = toKey('old-tests', stepIdsOf(strategy));
+  return [chooseWidth({ type: 'old-tests', key, strategy, limitMs: Infinity }, state) ?? []].flat();
 }
 
 const failsToCompile = (step: StepResult): boolean =>
@@ -53,19 +55,23 @@ const failsToCompile = (step: StepResult): boolean =>
 /** A flaky test would otherwise be reported as an edited one. Only the jobs that have failed run again. */
 export function planOldTestsRetry(state: PlanState): readonly PlannedStrategy[] {
   return planOldTests(state).flatMap((run) => {
-    const results = findEnded(state, run)?.results ?? {};
+    const results = findWholeResults(run, state) ?? {};
     const strategy = run.strategy.filter((one) => judgeOldTests([one], results, state).result === 'fail');
     // All failures would have to pass the second time, and tests that compile only in their new form cannot.
     const isSure = (one: TestRun): boolean =>
       stepsOf([one], results).some(failsToCompile) && stepsOf([one], state.change).every(hasPassed);
-    if (strategy.some(isSure)) return [];
-    return strategy.length === 0 ? [] : [{ ...run, key: toKey('retry', run.key), strategy, isRetry: true }];
+    // The new form of these few files has just passed twice.
+    const failsNarrowly = stepsOf(strategy, results).some(
+      (step) => run.narrowIds?.includes(step.id) && failsTests(step),
+    );
+    if (strategy.length === 0 || failsNarrowly || strategy.some(isSure)) return [];
+    return [{ ...run, key: toKey('retry', run.key), strategy, isRetry: true, narrowIds: [] }];
   });
 }
 
 /** Only a retry that passes undoes a failure. One without a result does not. */
 function judgeRuns(run: PlannedStrategy, state: PlanState) {
-  const results = findEnded(state, run)?.results ?? {};
+  const results = findWholeResults(run, state) ?? {};
   const [retry] = planOldTestsRetry(state);
   const retried = (retry && findEnded(state, retry)?.results) ?? {};
   const wasFlaky = retry?.strategy.every((one) => judgeOldTests([one], retried, state).result === 'pass');

@@ -12,7 +12,8 @@ import { findStep, isTimeout, type Results, type StepResult } from '../results.t
 import { allowanceMsOf } from './allowance.ts';
 import { withoutFailedInstalls } from './job-parts.ts';
 import { hasAnyStep, toCount } from './jobs.ts';
-import { findEnded, type PlannedStrategy, type PlanState, type Run, toKey } from './state.ts';
+import { chooseWidth, findWholeResults, hasPassedNarrowly } from './narrow-runs.ts';
+import { type PlanState, type Run, toKey } from './state.ts';
 
 /** The proof sets up a working copy and runs the tests, and failing tests often wait for a timeout. */
 const proofAllowances = 3;
@@ -59,8 +60,9 @@ export function planProof(whole: PlanState, mayPass: boolean): Finding & { reado
 
   const strategy = withoutFailedInstalls(chooseStrategies(state), state.change);
   const limitMs = proofAllowances * allowanceMsOf(state);
-  const run: PlannedStrategy = { type: 'proof', key: toKey('proof', stepIdsOf(strategy)), strategy, limitMs };
-  const results = findEnded(state, run)?.results;
+  const run = chooseWidth({ type: 'proof', key: toKey('proof', stepIdsOf(strategy)), strategy, limitMs }, state);
+  if (run === null) return { whyNoProof: 'not-run' };
+  const results = findWholeResults(run, state);
   if (results === undefined) return { whyNoProof: 'not-run', runs: [run] };
   const steps = stepsOf(strategy, results);
   const failed = steps.find(provesChange);
@@ -81,12 +83,15 @@ export function planProof(whole: PlanState, mayPass: boolean): Finding & { reado
  */
 function mayBeSkipped({ id, tests }: StepResult, state: PlanState): boolean {
   const skipped = findStep(state.change, id)?.tests?.skipped ?? 0;
-  return (tests?.skipped ?? 0) < skipped && !haveNewTestsRun(state);
+  return (tests?.skipped ?? 0) < skipped && !haveChangedTestsRun(state);
 }
 
-/** Whether the counts show that the change has added tests, and that none of those was skipped. */
-const haveNewTestsRun = (state: PlanState): boolean =>
-  countNewTests(state) > 0 && !skipsMore(chooseStrategies(state), state);
+/** Whether the change has added tests and skips no more, or its narrow runs pass and skip none. */
+function haveChangedTestsRun(state: PlanState): boolean {
+  if (countNewTests(state) > 0 && !skipsMore(chooseStrategies(state), state)) return true;
+  const steps = listPassedTests(state);
+  return steps.some(hasPassedNarrowly) && steps.every(({ narrowRun }) => !narrowRun?.tests?.skipped);
+}
 
 /** No test has failed on the old code. That says something only if the new tests were among those that ran. */
 function judgePass(results: Results, state: PlanState): Finding {
@@ -102,5 +107,6 @@ function judgePass(results: Results, state: PlanState): Finding {
   if (!haveAllPassed) return { whyNoProof: 'not-run' };
   if (edits.mayHideTests) return { whyNoProof: 'inseparable' };
   // A test that adds nothing to the count may be skipped, or belong to another command, such as that of the browser tests.
-  return haveNewTestsRun(state) ? { proof: 'passes-without', addsTests: true } : { whyNoProof: 'not-confirmed' };
+  if (!haveChangedTestsRun(state)) return { whyNoProof: 'not-confirmed' };
+  return { proof: 'passes-without', ...(countNewTests(state) > 0 && { addsTests: true }) };
 }

@@ -39,6 +39,8 @@ export interface PlannedStrategy extends RunBase {
   readonly limitMs: number;
   /** Set if it rules out a flaky failure. Like a `retry`, it runs while nothing else does. */
   readonly isRetry?: true;
+  /** The steps that run only the changed test files. */
+  readonly narrowIds?: readonly string[];
 }
 
 export type Run = PlannedJob | PlannedStrategy;
@@ -76,6 +78,8 @@ export interface PlanInput extends BaseFacts, Pick<JudgeInput, 'pipeline' | 'cha
   /** That of the change without its edits of the tests. Null if it has none, or if they could not be undone. */
   readonly oldTestsPipeline: Pipeline | null;
   readonly edits: CheckEdits;
+  /** The test steps that can run only the changed test files. A run on the change ends with that. */
+  readonly narrowableIds: readonly string[];
   readonly hadTestFiles: boolean;
   /** Set if the task has its own test command, which is expected to fail before the change. */
   readonly mustPass: boolean;

@@ -14,7 +14,9 @@ import { tooSlow } from '../plan/allowance.ts';
 import { lacksDownload } from '../plan/downloads.ts';
 import { narrowJob, narrowToTests } from '../plan/job-parts.ts';
 import type { PlannedJob } from '../plan/state.ts';
+import type { NarrowSteps } from '../read/commands/narrow-steps.ts';
 import {
+  hasPassed,
   type InstallTimes,
   isTimeout,
   type JobResult,
@@ -57,6 +59,8 @@ export interface JobRequest
   readonly lastCall?: LastCall | undefined;
   /** The job ends after one of `testIds` for which this is true. */
   readonly endsAfter?: (step: StepResult) => boolean;
+  /** Once all steps have ended, each of these runs too if its step has passed. */
+  readonly narrowSteps?: NarrowSteps;
   readonly onSetUp?: () => void;
   /** An install without a lock file that is older than this runs again. */
   readonly renewedSince?: InstallTimes;
@@ -122,10 +126,21 @@ async function runInCheckout(target: Target, job: Job, request: JobRequest, isCo
   const steps = [...checkout.failedBuilds, ...tests, ...rest.results];
   steps.push(...listSetupResults(opened, steps));
   const cause = lacksTests || rest.isOver ? tooSlow : null;
-  const result = { ...(await describeJob(checkout, runner, job, testIds)), steps, cause };
+  const described = await describeJob(checkout, runner, job, testIds);
+  const result = { ...described, steps: haveFailed ? steps : await withNarrowRuns(steps, runner, request), cause };
   // A save would conflict with the working copy that downloads for this job, which would then start again.
   if (request.keepsCaches && !deadline.signal.aborted && !lacksDownload(job, result)) await checkout.keepCaches();
   return { result, testsMs, restMs: rest.usedMs, durationsMs };
+}
+
+/** They come last, so that nothing they write can change a check's result. The project is built by then. */
+async function withNarrowRuns(steps: readonly StepResult[], runner: StepRunner, { narrowSteps, deadline }: JobRequest) {
+  const results: StepResult[] = [];
+  for (const step of steps) {
+    const narrow = hasPassed(step) ? narrowSteps?.get(step.id) : undefined;
+    results.push(narrow ? { ...step, narrowRun: await runner.run({ ...narrow, builds: [] }, deadline, false) } : step);
+  }
+  return results;
 }
 
 /** Gives each step its time limit, and records how long the step takes. */
@@ -251,16 +266,18 @@ export async function describeJob(checkout: Checkout, runner: StepRunner, job: J
   };
 }
 
-/** Runs only these tests, and what comes before them. */
+/** Runs only these tests, and what comes before them. `replacements` take the places of the steps with their ids. */
 export async function runStrategy(
   target: Target,
   strategy: readonly TestRun[],
   options: Pick<JobRequest, 'checkouts' | 'base' | 'deadline' | 'label' | 'endsAfter'>,
+  replacements: NarrowSteps = new Map(),
 ): Promise<Results> {
   const results: Record<string, JobResult> = {};
   const request = { ...options, testIds: stepIdsOf(strategy), restMs: 0 };
   for (const job of jobsOf(target.pipeline, strategy)) {
-    const { result } = await runJob(target, narrowToTests(job, request.testIds), request);
+    const steps = narrowToTests(job, request.testIds).steps.map((step) => replacements.get(step.id) ?? step);
+    const { result } = await runJob(target, { ...job, steps }, request);
     results[job.id] = result;
     if (result.steps.some((step) => request.testIds.includes(step.id) && options.endsAfter?.(step))) break;
   }

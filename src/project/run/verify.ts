@@ -15,9 +15,16 @@ import { conclude, planRuns } from '../plan/plan.ts';
 import { provesChange } from '../plan/proof.ts';
 import { extendBackoff, listLackingJobs, shouldReinstall } from '../plan/reinstall.ts';
 import type { EndedRun, PlanInput, PlannedJob, PlannedStrategy, Run } from '../plan/state.ts';
+import {
+  listCaseFiles,
+  type NarrowSteps,
+  readNarrowSteps,
+  readNarrowStepsOfChange,
+} from '../read/commands/narrow-steps.ts';
 import type { CheckEdits, TestEdit } from '../read/test-edits.ts';
 import {
   type Comparison,
+  failsTests,
   hasPassed,
   isTimeout,
   type JobResult,
@@ -65,8 +72,9 @@ export async function verifyChange(request: VerifyRequest): Promise<Verdict> {
   const oldTests = edits.tests.length === 0 ? null : await openOldTests(request).catch(() => null);
   const pipeline = withDependencyJobs(before.pipeline, change.pipeline);
   const runner = { checkouts, downloader: createDownloader(before, checkouts) };
+  const narrowSteps = await readNarrowStepsOfChange(change.pipeline, change.tree, edits);
   const verify = (changes?: Partial<VerifyRequest>) =>
-    new Verification({ ...request, before: { ...before, pipeline }, ...changes }, oldTests, runner).run();
+    new Verification({ ...request, before: { ...before, pipeline }, ...changes }, oldTests, narrowSteps, runner).run();
   const first = await verify().finally(() => rehearsal?.stop());
   if (!needsReinstall(first, start)) return first.verdict;
 
@@ -105,6 +113,7 @@ const usesInstallOfChange = (run: Run): boolean => !isOnBase(run) && run.type !=
 class Verification {
   readonly #request: VerifyRequest;
   readonly #oldTests: Target | null;
+  readonly #narrowSteps: NarrowSteps;
   readonly #runner: Runner;
   readonly #history: EndedRun[] = [];
   /** By job id, its last result on the change, if the base commit could excuse a failure in it. */
@@ -112,7 +121,8 @@ class Verification {
   #isInstalled = false;
   #hasOverlapped = false;
 
-  constructor(request: VerifyRequest, oldTests: Target | null, runner: Runner) {
+  constructor(request: VerifyRequest, oldTests: Target | null, narrowSteps: NarrowSteps, runner: Runner) {
+    this.#narrowSteps = narrowSteps;
     this.#runner = runner;
     this.#request = request;
     this.#oldTests = oldTests;
@@ -149,6 +159,7 @@ class Verification {
       changedPaths: change.changedPaths,
       hadTestFiles: hasTestFiles(before.tree.paths),
       edits,
+      narrowableIds: [...this.#narrowSteps.keys()],
       mustPass,
       failedSuiteIds: [...failedSuiteIds],
       history: this.#history,
@@ -213,8 +224,10 @@ class Verification {
       testIds,
       restMs,
       awaitedFailures,
+      narrowSteps: this.#narrowSteps,
       deadline,
-      isLastJob: planRuns(this.#input).filter(usesInstallOfChange).length <= 1,
+      // The old tests are not planned until this run has shown whether they can be narrow.
+      isLastJob: planRuns({ ...this.#input, narrowableIds: [] }).filter(usesInstallOfChange).length <= 1,
       base: start.commit,
       baseDurationsMs: start.recallDurationsMs(job),
       label: hasAnyStep(job, testIds) ? undefined : this.#toLabel(job.name),
@@ -234,7 +247,8 @@ class Verification {
   }
 
   async #runStrategy(run: PlannedStrategy, deadline: Deadline): Promise<EndedRun> {
-    const { checkouts, change, start, withOnlyPaths, onNotice } = this.#request;
+    const { checkouts, change, start, withOnlyPaths, edits, onNotice } = this.#request;
+    const { narrowIds = [] } = run;
     if (run.isRetry) onNotice('the old tests failed; running them again, to rule out a flaky failure');
     const ended = { run, results: {}, testsMs: 0, restMs: null };
     try {
@@ -246,12 +260,19 @@ class Verification {
         base: start.commit,
         deadline: limitDeadline(deadline, run.limitMs),
         label,
-        ...(run.type === 'proof' && { endsAfter: provesChange }),
+        ...(run.type === 'proof' && {
+          endsAfter: (step: StepResult) => provesChange(step) && (!narrowIds.includes(step.id) || failsTests(step)),
+        }),
       };
       if (target === null) return ended;
+      const all = await readNarrowSteps(target.pipeline, target.tree, narrowIds.length > 0 ? listCaseFiles(edits) : []);
+      const narrowSteps = new Map([...all].filter(([id]) => narrowIds.includes(id)));
+      // Without a result, the planner asks for the whole suite.
+      if (narrowSteps.size < narrowIds.length) return ended;
       // A repair that leaves the tests alone has the same proof.
-      const key = JSON.stringify([run.type, target.tree.hash(), run.strategy, jobsOf(target.pipeline, run.strategy)]);
-      const results = start.proofs.get(key) ?? (await runStrategy(target, run.strategy, request));
+      const jobs = jobsOf(target.pipeline, run.strategy);
+      const key = JSON.stringify([run.type, target.tree.hash(), run.strategy, jobs, narrowIds]);
+      const results = start.proofs.get(key) ?? (await runStrategy(target, run.strategy, request, narrowSteps));
       const isWhole = !listSteps(results).some((step) => isTimeout(step) || lacksInstall(step));
       if (run.type === 'proof' && isWhole) start.proofs.set(key, results);
       return { ...ended, results };

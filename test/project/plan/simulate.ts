@@ -12,6 +12,7 @@ import { tooSlow } from '../../../src/project/plan/allowance.ts';
 import { mergeResults, narrowToTests } from '../../../src/project/plan/job-parts.ts';
 import { planRuns } from '../../../src/project/plan/plan.ts';
 import type { EndedRun, KnownJob, PlanInput, Run } from '../../../src/project/plan/state.ts';
+import { readNarrowStepsOfChange } from '../../../src/project/read/commands/narrow-steps.ts';
 import { findCheckEdits } from '../../../src/project/read/test-edits.ts';
 import { type JobResult, lacksInstall, listSteps, runsTests, type StepResult } from '../../../src/project/results.ts';
 import { type RepositoryCase, readCase } from '../cases.ts';
@@ -26,6 +27,12 @@ export interface PlanCase extends RepositoryCase {
   readonly onProof?: Endings;
   /** The first run of the old tests, and the second. */
   readonly onOldTests?: readonly Endings[];
+  /** How only the changed test files end. Without `narrowOnChange`, no step can be narrowed. */
+  readonly narrowOnChange?: Endings;
+  readonly narrowOnOldTests?: Endings;
+  readonly narrowOnProof?: Endings;
+  /** Whether runs have competed for the cores. */
+  readonly hasOverlapped?: boolean;
   /** How steps end on either commit if no tests have run before them. */
   readonly withoutTests?: Endings;
   /** What the baseline run has found. */
@@ -40,17 +47,19 @@ export async function readPlanInput(planCase: PlanCase): Promise<PlanInput> {
   const { pipeline, start, tree } = await readCase(planCase);
   const changedPaths = tree.changedSince(start);
   const basePipeline = withDependencyJobs(await pipelineOf(start, { changedPaths, ...planCase.pc }), pipeline);
+  const edits = await findCheckEdits(start, tree, changedPaths);
   const input: PlanInput = {
     pipeline,
     basePipeline,
     oldTestsPipeline: basePipeline,
     changedPaths,
-    edits: await findCheckEdits(start, tree, changedPaths),
+    edits,
+    narrowableIds: planCase.narrowOnChange ? [...(await readNarrowStepsOfChange(pipeline, tree, edits)).keys()] : [],
     hadTestFiles: start.paths.some(mayHoldTests),
     mustPass: false,
     failedSuiteIds: [],
     history: [],
-    hasOverlapped: false,
+    hasOverlapped: planCase.hasOverlapped ?? false,
     start: {},
     counts: {},
     baseEndings: {},
@@ -71,7 +80,7 @@ function remember(input: PlanInput, step: StepResult): PlanInput {
   };
 }
 
-function answer(run: Run, { basePipeline }: PlanInput, planCase: PlanCase): EndedRun {
+function answer(run: Run, { basePipeline, narrowableIds }: PlanInput, planCase: PlanCase): EndedRun {
   const { onStart, onChange, onRetry, onProof, onOldTests = [], withoutTests, seconds = {} } = planCase;
   const byType: Partial<Record<Run['type'], Endings | undefined>> = {
     check: onChange,
@@ -88,9 +97,10 @@ function answer(run: Run, { basePipeline }: PlanInput, planCase: PlanCase): Ende
       ...more,
     });
   if ('strategy' in run) {
+    const narrowEndings = run.type === 'proof' ? planCase.narrowOnProof : planCase.narrowOnOldTests;
     const results = jobsOf(basePipeline, run.strategy).map((job) => [
       job.id,
-      toResult(narrowToTests(job, stepIdsOf(run.strategy))),
+      toResult(narrowToTests(job, stepIdsOf(run.strategy)), run.narrowIds?.length ? narrowEndings : {}),
     ]);
     return { run, results: Object.fromEntries(results), testsMs: 0, restMs: null };
   }
@@ -111,8 +121,15 @@ function answer(run: Run, { basePipeline }: PlanInput, planCase: PlanCase): Ende
   );
   const result = { ...toResult({ ...part, steps: [...tests, ...rest] }, timeouts), cause: isCutOff ? tooSlow : null };
   const restMs = rest.length === 0 ? null : Math.min(sumMs(rest), run.restMs);
-  return { run, results: { [part.id]: result }, testsMs: sumMs(tests), restMs };
+  const narrowRuns = run.type in byType && !haveFailed ? toJobResult(part, planCase.narrowOnChange ?? {}).steps : [];
+  const steps = result.steps.map((step) => {
+    const narrowRun = narrowRuns.find(({ id }) => id === step.id && narrowableIds.includes(id));
+    return narrowRun && step.type === 'passed' ? { ...step, narrowRun } : step;
+  });
+  return { run, results: { [part.id]: { ...result, steps } }, testsMs: sumMs(tests), restMs };
 }
+
+const isNarrow = (run: Run): boolean => 'strategy' in run && Boolean(run.narrowIds?.length);
 
 /**
  * Says how often each test step has run, and for what. The least is one run on the change, and one on the base commit
@@ -122,7 +139,10 @@ export function describeSuiteRuns({ history }: PlanInput): readonly string[] {
   const runs = history.flatMap(({ run, results }) =>
     listSteps(results)
       .filter((step) => step.role === 'test' && !lacksInstall(step))
-      .map(({ name, folder }) => ({ name: formatWithFolder(name, folder), type: run.type })),
+      .map(({ name, folder }) => ({
+        name: formatWithFolder(name, folder),
+        type: isNarrow(run) ? `narrow ${run.type}` : run.type,
+      })),
   );
   const rows = [...Map.groupBy(runs, ({ name }) => name)].map(
     ([name, all]) => `  ${name}: ${all.map(({ type }) => type).join(', ')}`,

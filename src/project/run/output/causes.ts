@@ -49,7 +49,10 @@ const mayShowCause = matchesAny([
 
 const findGroup = (pattern: RegExp, line: string): string | undefined => pattern.exec(line)?.slice(1).find(Boolean);
 
-/** Collects why tests have not run, to show it to people. Only a missing browser or toolchain decides a verdict. */
+/**
+ * Collects why tests have not run, to show it to people. Only a missing browser or toolchain decides a verdict, and only a
+ * narrow run is judged by its unloaded files.
+ */
 export class CauseCollector {
   readonly #unloadedFiles = new Set<string>();
   readonly #browserFaults = new Set<string>();
