@@ -83,7 +83,7 @@ const examples: Readonly<Record<string, Example>> = {
   Elixir: {
     files: { 'mix.exs': '', 'lib/a.ex': 'CODE', 'test/a_test.exs': 'EXPECTED' },
     command: 'mix test',
-    output: null,
+    output: '2 tests, 0 failures',
   },
   Make: {
     files: { Makefile: 'test:\n\trun EXPECTED\n', 'a.sh': 'CODE', 'tests/a.sh': 'EXPECTED' },

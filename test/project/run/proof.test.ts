@@ -18,7 +18,7 @@ const fix = { 'a.c': 'sum sort fixed' };
 test.each([
   ['fails-without', 'a test of it in a file that is only named tests', { 'tests.c': 'fixed' }],
   ['passes-without', 'a new test that passes anyway', { 'test/new': 'sum' }],
-  ['passes-without', 'a changed test that passes anyway', { 'test/sum': 'sort' }],
+  [null, 'a changed test that passes anyway, and that no count shows to have run', { 'test/sum': 'sort' }],
   ['no-new-tests', 'a name that only contains the letters of "test"', { 'latest.md': 'news' }],
   [null, 'a new test that the test command does not run', { 'browser/new.spec.sh': 'fixed' }],
   [null, 'a test of an unknown kind', { 'types/index.tst.sh': 'fixed' }],
@@ -32,7 +32,7 @@ test('a proof is repeated in an attempt only if its tests have changed', async (
   const first = await repository.verify(project, { ...fix, 'tests.c': 'fixed' });
   const { start } = first;
   const repaired = await repository.verify(project, { 'a.c': 'sum sort fixed again', 'tests.c': 'fixed' }, { start });
-  const retested = await repository.verify(project, { ...fix, 'tests.c': 'sum' }, { start });
+  const retested = await repository.verify(project, { ...fix, 'test/new': 'sum' }, { start });
   expect([first, repaired, retested].map(({ proof, ran }) => [proof, ran.includes('proof: make test')])).toEqual([
     ['fails-without', true],
     ['fails-without', false],
