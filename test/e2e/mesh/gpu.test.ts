@@ -64,7 +64,7 @@ describe.skipIf(reason !== null)(reason ?? 'a PC with a made-up card', () => {
       { name: 'desktop', args, config, program: withCard() },
       { name: 'laptop', args },
     ];
-    await using scene = await Scene.start(starts, agent);
+    await using scene = await Scene.start(starts, agent, { isOnFreePlan: true });
     const { github } = scene;
     const [desktop, laptop] = [scene.peer('desktop'), scene.peer('laptop')];
     for (const [path, text] of Object.entries(files)) scene.push('main', path, text);
@@ -116,12 +116,12 @@ describe.skipIf(reason !== null)(reason ?? 'a PC with a made-up card', () => {
     });
     const doctor = () => peer('doctor', '--repo', repository);
     expect(await doctor()).toMatch(/the sandbox hides this PC's GPU.*allowDevices gpu.*--requires gpu/);
-    expect(await peer('config', 'set', 'allowDevices', '/dev/nvidia0')).toContain('one of gpu, kvm');
+    expect(await peer('config', 'set', 'allowDevices', '/dev/nvidia0')).toContain('which can be gpu and kvm');
     await peer('config', 'set', 'allowDevices', 'gpu,kvm');
-    const report = await doctor();
-    expect(report).toContain('agents and tests can open /dev/nvidia0 /dev/nvidiactl /dev/nvidia-uvm');
+    expect(await doctor()).not.toContain('the sandbox hides this PC');
+    const report = await peer('doctor');
+    expect(report).toContain('agents and tests can open /dev/nvidia-uvm /dev/nvidia0 /dev/nvidiactl');
     expect(report).toContain('allowDevices has kvm, but this PC has no such device now');
-    expect(report).not.toContain('the sandbox hides this PC');
   });
 
   it('is told which group may open its card', async ({ skip }) => {
@@ -132,7 +132,11 @@ describe.skipIf(reason !== null)(reason ?? 'a PC with a made-up card', () => {
     mkdirSync(home, { mode: 0o700 });
     writeFileSync(join(home, 'config.json'), '{"allowDevices": ["gpu"], "sandbox": "off"}');
     const bin = withCard(node, '--cap-drop ALL');
-    const { stdout } = await runCli(['start', '--check'], { PEER_HOME: home }, { cwd: folder.path, bin });
+    const { stdout } = await runCli(
+      ['doctor'],
+      { PEER_HOME: home, GITHUB_API_URL: 'http://127.0.0.1:9' },
+      { cwd: folder.path, bin },
+    );
     expect(stdout.replaceAll(/\s+/g, ' ')).toContain(
       'you may not open /dev/nvidia0, which belongs to the group video: run `sudo usermod -aG video $USER`',
     );

@@ -44,7 +44,7 @@ test('a condition sees the outputs of a step that has written a long one', async
 
 test.each([
   ['all', longOutput, `! grep \${{ steps.files.outputs.all }} a.c`],
-  ['GITHUB_ENV of Export', { name: 'Export', run: `printf 'ALL=%0200000d\\n' 0 >> $GITHUB_ENV` }, '! grep good a.c'],
+  ['>> $GITHUB_ENV', `printf 'ALL=%0200000d\\n' 0 >> $GITHUB_ENV`, '! grep good a.c'],
 ])('the verdict names %s, which is too large for the next step', async (subject, first, second) => {
   expect(await verify(withSteps(first, second), change)).toMatchObject({
     type: 'not-run',

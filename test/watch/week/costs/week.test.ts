@@ -45,26 +45,29 @@ test.each<[act: string, perform: (world: WeekWorld, pull: StoredPull) => void, i
   ['`/peer merge`', ({ person }, pull) => person.sayMerge(pull), true],
   ['`/peer`', ({ person }, { number }) => person.say(number, '/peer'), true],
   ['a request', ({ person }, { number }) => person.request(number), true],
-])('only a request or an approval renews the budget for the repair of a conflict: %s', async (_, perform, isRenewed) => {
-  const { story } = await playScript(
-    async (world) => {
-      world.person.file();
-      await world.settle();
-      const pull = world.forge.pulls.get(2) as StoredPull;
-      // The review that main requires keeps the pull request open.
-      for (const act of [() => {}, () => perform(world, pull)]) {
-        act();
+])(
+  'only a request or an approval renews the budget for the repair of a conflict: %s',
+  async (_, perform, isRenewed) => {
+    const { story } = await playScript(
+      async (world) => {
+        world.person.file();
         await world.settle();
-        world.person.pushToMain(false);
-        await world.pass(30 * 60_000);
-        await world.settle();
-      }
-    },
-    { hasCosts: true, overlap: 'code' },
-  );
-  expect(story.filter((line) => /:conflict:.* reads /.test(line)).length, story.join('\n')).toBeGreaterThan(0);
-  expect(
-    story.some((line) => line.includes('is spent')),
-    story.join('\n'),
-  ).toBe(!isRenewed);
-});
+        const pull = world.forge.pulls.get(2) as StoredPull;
+        // The review that main requires keeps the pull request open.
+        for (const act of [() => {}, () => perform(world, pull)]) {
+          act();
+          await world.settle();
+          world.person.pushToMain(false);
+          await world.pass(30 * 60_000);
+          await world.settle();
+        }
+      },
+      { hasCosts: true, overlap: 'code' },
+    );
+    expect(story.filter((line) => /:conflict:.* reads /.test(line)).length, story.join('\n')).toBeGreaterThan(0);
+    expect(
+      story.some((line) => line.includes('is spent')),
+      story.join('\n'),
+    ).toBe(!isRenewed);
+  },
+);

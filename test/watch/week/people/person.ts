@@ -391,10 +391,22 @@ export class Person {
   }
 
   /** A refusal is an answer too: she sees it at once. */
-  async answerOnPage(issue: number): Promise<void> {
+  #findCurrentTask(issue: number) {
     const view = this.#service.view();
     const work = piecesOfWork(tasksJson(view)).findLast(({ origin }) => parseIssueKey(origin.key)?.number === issue);
-    const task = work && view.task(work.current.id);
+    return work && view.task(work.current.id);
+  }
+
+  /** Runs `peer retry` with the task's id, which alone continues dismissed work. */
+  async retryById(issue: number): Promise<void> {
+    const task = this.#findCurrentTask(issue);
+    if (!task) return;
+    this.#tell(issue, `retries #${issue} in a terminal`);
+    await typeReply(this.#service, this.#forge, task.task.id, {});
+  }
+
+  async answerOnPage(issue: number): Promise<void> {
+    const task = this.#findCurrentTask(issue);
     if (!task) return;
     const wish = this.#wish(issue, `could act on[^]*${this.#nextWord()}\\b`);
     const answer = `Add ${wish.word}`;

@@ -188,14 +188,14 @@ test('removing the label of an approved plan stops nothing', () =>
     expect(world.forge.pulls.get(2)?.state).toBe('merged');
   }));
 
-test('an old stop does not cancel an answer from the page, although the forge’s clock is ahead', async () => {
+test('an old stop does not cancel a retry from a terminal, although the forge’s clock is ahead', async () => {
   const script: Script = async (world) => {
     world.fates.push('quits');
     world.person.file();
     await world.settle();
     world.person.stop(1);
     await world.settle();
-    await world.person.answerOnPage(1);
+    await world.person.retryById(1);
     await world.settle();
     expect(world.forge.pulls.size).toBe(1);
   };
