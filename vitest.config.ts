@@ -5,12 +5,12 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { noMachineGitConfig } from './test/support/git/machine-config.ts';
 import { compileCache } from './test/support/vitest/compile-cache.ts';
 import { e2eTests, hasTag, onDemandTests, slowTests, tagged, tags, withTag } from './test/support/vitest/tags.ts';
-import { testLimits } from './test/support/wait.ts';
+import { longPatienceMs, testLimits } from './test/support/wait.ts';
 
 const testsIn = (...folders: readonly string[]): string[] => folders.map((folder) => `test/${folder}/**/*.test.ts`);
 
 /**
- * Tests that start no process and change nothing global. They run in threads, which tests with processes cannot: when a
+ * Tests that start no process, need no build and change nothing global. They run in threads, which tests with processes cannot: when a
  * thread ends, Node closes the descriptors that it opened, even if they have another owner by then.
  */
 const pure = testsIn(
@@ -20,6 +20,8 @@ const pure = testsIn(
   'sim',
   'agents/executors/api-proxy',
   'agents/specialists',
+  'project/plan',
+  'project/judge',
   'support/messages-api',
 );
 
@@ -70,10 +72,25 @@ const env = {
 type Project = TestProjectInlineConfiguration;
 type Settings = NonNullable<Project['test']>;
 
+const build = 'test/support/vitest/build.ts';
+
+/** Real peers and agents wait for real leases and polls, so a minute is too short for them. */
+const patientEnv = { ...env, TEST_PATIENCE_MS: process.env.TEST_PATIENCE_MS ?? `${longPatienceMs}` };
+
 /** Many tests mostly wait for a process or a deadline, so there are more workers than cores. */
 const project = (name: string, settings: Settings): Project => ({
   extends: false,
-  test: { name, maxWorkers: 4, maxConcurrency: 2, fsModuleCache: true, env, tags, ...testLimits, ...settings },
+  test: {
+    name,
+    maxWorkers: 4,
+    maxConcurrency: 2,
+    fsModuleCache: true,
+    env,
+    tags,
+    globalSetup: build,
+    ...testLimits,
+    ...settings,
+  },
 });
 
 /** Test files share their modules. Isolation would load them again for each file, which takes a tenth of the time. */
@@ -89,12 +106,12 @@ const thirdParty = (name: string, ...alsoNeeded: readonly string[]): Project =>
   project(name, {
     ...serial,
     include: testsIn(name),
-    globalSetup: [name, ...alsoNeeded].map((program) => `test/${program}/install.ts`),
+    env: patientEnv,
+    globalSetup: [build, ...[name, ...alsoNeeded].map((program) => `test/${program}/install.ts`)],
   });
 
 export default defineConfig({
   test: {
-    globalSetup: 'test/support/vitest/build.ts',
     sequence: { sequencer: LongestFirst },
     coverage: {
       provider: 'v8',
@@ -103,7 +120,7 @@ export default defineConfig({
       reportOnFailure: true,
     },
     projects: [
-      inProcess('pure', { include: pure, exclude: slowTests, pool: 'threads' }),
+      inProcess('pure', { include: pure, exclude: slowTests, pool: 'threads', globalSetup: [] }),
       inProcess('slow', { include: selectFrom(slowTests) }),
       inProcess('processes', {
         include: ['test/**/*.test.ts'],
@@ -112,19 +129,22 @@ export default defineConfig({
       // They run after the others, some of which would notice their meshes on the network.
       project('e2e', {
         include: selectFrom(e2eTests),
-        globalSetup: 'test/support/vitest/build-quick.ts',
+        globalSetup: [build, 'test/support/vitest/build-quick.ts'],
         sequence: { groupOrder: 2 },
-        env: { ...env, FUZZ_INPUTS: '20000' },
+        env: { ...patientEnv, FUZZ_INPUTS: '20000' },
       }),
-      project('fuzz', { include: testsIn('fuzz'), env: { ...env, FUZZ_INPUTS: process.env.FUZZ_INPUTS ?? '1000000' } }),
+      project('fuzz', {
+        include: testsIn('fuzz'),
+        env: { ...patientEnv, FUZZ_INPUTS: process.env.FUZZ_INPUTS ?? '1000000' },
+      }),
       // YEAR_TASKS sets the tasks of a compressed year (at least 7,000), SOAK_RUNS the runs of each kill test, and
       // STRANGERS the connections.
       project('soak', {
         ...serial,
         include: [...testsIn('soak'), ...tagged('soak')],
-        env: { ...env, SOAK_RUNS: process.env.SOAK_RUNS ?? '20', STRANGERS: process.env.STRANGERS ?? '20000' },
+        env: { ...patientEnv, SOAK_RUNS: process.env.SOAK_RUNS ?? '20', STRANGERS: process.env.STRANGERS ?? '20000' },
       }),
-      project('containers', { include: ['test/containers/podman.test.ts'] }),
+      project('containers', { include: ['test/containers/podman.test.ts'], env: patientEnv }),
       thirdParty('claude-code'),
       // One test hands work over from Claude Code to Codex.
       thirdParty('codex', 'claude-code'),

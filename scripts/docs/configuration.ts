@@ -128,7 +128,18 @@ peer config get capacity
 peer config unset verify --repo acme/widgets
 \`\`\`
 
-You can also edit the file. It may contain comments and trailing commas, and \`peer doctor\` reports the line of any error.
+You can also edit the file. It may contain comments and trailing commas, and \`peer doctor\` reports the line of any error:
+
+\`\`\`json
+{
+  "name": "desktop",
+  "specialties": ["backend", "testing"],
+  "capacity": 2,
+  "allowHosts": ["api.stripe.com"],
+  "verify": { "acme/widgets": "make check" }
+}
+\`\`\`
+
 To refer to a repository, use \`owner/name\`, a URL or a path. A folder without an entry of its own uses the entry of the
 repository that it was cloned from.
 

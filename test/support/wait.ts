@@ -1,11 +1,14 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
+/** On a busy machine, the start of a peer may take fifty times as long as usual. */
+export const longPatienceMs = 600_000;
+const isUnattended = process.env.CI !== undefined || process.env.LONG_RUN !== undefined;
+
 /**
- * How long to wait for a condition. Deadlines only end tests that hang: on a busy machine, the start of a peer may take
- * fifty times as long as usual. So this is the only one, for short and long waits. TEST_PATIENCE_MS shortens it while
- * you work on a test.
+ * How long to wait for a condition. Deadlines only end tests that hang, so this is the only one, for short and long waits.
+ * A person who works on a test hears of a failure within a minute. TEST_PATIENCE_MS sets another time.
  */
-export const patientMs = Number(process.env.TEST_PATIENCE_MS ?? 600_000);
+export const patientMs = Number(process.env.TEST_PATIENCE_MS ?? (isUnattended ? longPatienceMs : 60_000));
 
 /** Vitest's limits. They are longer than `patientMs`, because its error says what the test has waited for. */
 export const testLimits = { testTimeout: 3_600_000, hookTimeout: 3_600_000 };
