@@ -6,10 +6,23 @@ import type { Work } from './work.ts';
 export const splitFilterWords = (filter: string): readonly string[] =>
   filter.toLowerCase().split(/\s+/).filter(Boolean);
 
-export function matchesAllWords(words: readonly string[], texts: readonly string[]): boolean {
+/** A shorter start of an id would be found in most lists by chance. */
+const minIdLength = 4;
+
+/** A number must match as a whole, so `7` finds #7 and not #17. `ready` does not find "Not ready". */
+export function matchesAllWords(
+  words: readonly string[],
+  texts: readonly string[],
+  ids: readonly string[] = [],
+): boolean {
   if (words.length === 0) return true;
-  const haystack = texts.join('\n').toLowerCase();
-  return words.every((word) => haystack.includes(word));
+  const whole = texts.join('\n').toLowerCase();
+  const haystack = words.includes('not') ? whole : whole.replaceAll(/\bnot (?:ready|verified)\b/g, '');
+  const isInTexts = (word: string): boolean =>
+    /^\d+$/.test(word) ? new RegExp(`(?<![a-z\\d])${word}(?![a-z\\d])`).test(haystack) : haystack.includes(word);
+  return words.every(
+    (word) => isInTexts(word) || (word.length >= minIdLength && ids.some((id) => id.startsWith(word))),
+  );
 }
 
 /** A running time, such as `3 min`, would match a number only now and then. */
@@ -29,8 +42,8 @@ export function filterGroups(
   if (words.length === 0) return groups;
   const isMatch = (row: WorkRow): boolean => {
     const { steps, current } = row.work;
-    return matchesAllWords(words, [
-      ...steps.flatMap(({ id, title, key }) => [id, title, key]),
+    const texts = [
+      ...steps.flatMap(({ title, key }) => [title, key]),
       current.repository,
       current.state,
       nameOf(current.worker),
@@ -38,7 +51,12 @@ export function filterGroups(
       badgeOf(row.work),
       ...current.requires,
       ...rowLabel(row, nameOf, nowMs).facts.map(({ text }) => (isRunningTime(text) ? '' : text)),
-    ]);
+    ];
+    return matchesAllWords(
+      words,
+      texts,
+      steps.map(({ id }) => id),
+    );
   };
   return groups.flatMap(({ name, rows }) => {
     const pieces = new Set(rows.filter(isMatch).map(parentOf));

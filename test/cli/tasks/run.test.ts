@@ -44,7 +44,10 @@ describe('peer run', () => {
     expect(stdout).toMatch(/\ndone: branch peer\/task-\w+, /);
     expect(code).toBe(0);
     expect(Object.keys(branchesOf(repository)).some((branch) => branch.startsWith('peer/task-'))).toBe(true);
-    expect(await runCli(['stop'], env)).toMatchObject({ code: 4 });
+    expect(await runCli(['stop'], env)).toMatchObject({
+      code: 4,
+      stderr: 'peer: no peer is running here, so there is nothing to stop\n',
+    });
     // So that this PC can still join a mesh.
     expect(existsSync(join(folder, 'home', 'mesh.json'))).toBe(false);
   });
