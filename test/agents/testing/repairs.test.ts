@@ -205,7 +205,7 @@ describe('all rounds of an attempt', () => {
 });
 
 test.each([
-  ['runs it again', 'echo ok 2 >> test.txt', { verified: true }],
+  ['runs it again', 'seq -f "ok %g" 3 > test.txt', { verified: true }],
   ['changes nothing', ':', { removed: 1 }],
   ['changes something else', 'echo $n > b.txt', { removed: 1 }],
 ])('an agent that skips a test is asked once, and %s', async (_, answer, result) => {
