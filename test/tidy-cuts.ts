@@ -49,6 +49,7 @@ export const acceptedCuts: Readonly<Record<string, readonly string[]>> = {
   ],
   'Beyond it, the careful answer holds: a command runs as written, an agent merges, or a person decides.': [
     'package.ts maxWildcards maxAlternatives; scripts.ts maxRuns; expand-command.ts maxExpansions',
+    'expand-command.ts maxRecipes; narrow-steps.ts maxPathsLength maxSearchedFiles',
     'stand-ins.ts maxDepth; expression.ts maxValueChars; line-origins.ts maxPrefixes maxLength',
     'routine-merge.ts maxFileBytes; target.ts maxComparedCommits; clean-merges.ts maxHistoryCommits; queries.ts first',
     'bare-command.ts maxCommandLength; mail.ts maxAttributionLength; commit-files.ts maxFollowedPaths',

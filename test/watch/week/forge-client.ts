@@ -175,7 +175,9 @@ function trackerOf(forge: MemoryForge): Omit<Tracker, 'react'> {
   const toClosing = ({ number, branch }: StoredPull) => ({ repository, number, branch });
   const show = <Item extends Comment | IssueEvent>(item: Item): Item => ({ ...item, by: forge.shown(item.by) });
   const requirePlace = (number: number): number =>
-    forge.pulls.get(number)?.isDeleted ? found<number>(undefined) : number;
+    found(
+      forge.issues.has(number) || (forge.pulls.has(number) && !forge.pulls.get(number)?.isDeleted) ? number : undefined,
+    );
   return {
     fetchIssue: async (number) => toIssue(number),
     listLabelledIssues: async (label) =>
