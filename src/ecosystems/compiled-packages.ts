@@ -24,8 +24,9 @@ async function readThirdPartyCrates(project: Tree): Promise<ReadonlySet<string>>
 }
 
 /**
- * Each unit that Cargo compiles has a folder `.fingerprint/PACKAGE-HASH`. Its files in `deps` and `build` have the same
- * hash, but the name of its library, which may differ from that of the package.
+ * Cargo 1.100 keeps each unit that it compiles in `build/PACKAGE/HASH`. In earlier versions, a unit has a folder
+ * `.fingerprint/PACKAGE-HASH`. Its files in `deps` and `build` have the same hash, but the name of its library, which may
+ * differ from that of the package.
  */
 export async function listCompiledCrates(project: Tree): Promise<readonly string[]> {
   const crates = await readThirdPartyCrates(project);
@@ -38,7 +39,9 @@ export async function listCompiledCrates(project: Tree): Promise<readonly string
       .filter((path) => crates.has(basename(path).replace(/-[0-9a-f]{16}$/, '')))
       .flatMap((path) => hashOf(path) ?? []),
   );
-  const compiled = units.filter((path) => thirdPartyHashes.has(hashOf(path) ?? ''));
+  const isThirdPartyFolder = (path: string): boolean =>
+    basename(dirname(path)) === 'build' && crates.has(basename(path));
+  const compiled = units.filter((path) => isThirdPartyFolder(path) || thirdPartyHashes.has(hashOf(path) ?? ''));
   return ['target/CACHEDIR.TAG', 'target/.rustc_info.json', ...compiled];
 }
 
