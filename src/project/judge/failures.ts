@@ -1,6 +1,7 @@
 import { oneLine } from '../../base/lines.ts';
+import { memoize } from '../../base/memoize.ts';
 import { ecosystems } from '../../ecosystems/table.ts';
-import type { CommandFailure, FailedStep } from '../results.ts';
+import type { CommandFailure, FailedStep, FailureSummary } from '../results.ts';
 import type { FailureReport } from './verdict.ts';
 
 /** Where a line is known to hold a test's name. ESLint's `✖ 3 problems` does not. */
@@ -13,35 +14,42 @@ const headings = ['Console', 'Test suite failed to run'];
 /** Returns the name of the first test that these failure lines report. */
 export const findTestName = (lines: readonly string[]): string | undefined =>
   lines
+    .values()
     .map((line) => testNamePattern.exec(line)?.[0].replaceAll(/^- | \(?[\d.]+ ?m?s\)?$/g, ''))
     .find((name) => name && !headings.includes(name));
 
 const otherNamePatterns = ecosystems.flatMap(({ failedTestNames = [] }) => failedTestNames);
 
 /** Returns the names of the tests that these failure lines report, each once. */
-export function listTestNames(lines: readonly string[]): readonly string[] {
+export const listTestNames = memoize((lines: readonly string[]): readonly string[] => {
   const names = lines.flatMap((line) => findTestName([line]) ?? []);
-  const otherNames = lines.flatMap((line) => otherNamePatterns.flatMap((one) => one.exec(line) ?? []));
-  return [...new Set(names.length > 0 ? names : otherNames)];
-}
+  if (names.length > 0) return [...new Set(names)];
+  return [...new Set(lines.flatMap((line) => otherNamePatterns.flatMap((one) => one.exec(line) ?? [])))];
+});
 
-export const failureLinesOf = ({ summary }: CommandFailure): readonly string[] => [
+/** The planner judges each failure dozens of times, and a failure may have 200,000 lines. So each pass is memoized. */
+export const failureLinesOf = memoize(({ summary }: CommandFailure): readonly string[] => [
   ...new Set([...summary.failureLines.values()].flat()),
-];
+]);
+
+const bareLineListsOf = memoize(({ summary }: CommandFailure) =>
+  memoize((lines: readonly string[]) => lines.map((line) => summary.bareLines?.get(line) ?? line)),
+);
 
 /** Returns failure lines as the test runner has printed them, without a monorepo tool's prefix. */
 export const bareLinesOf = (failure: CommandFailure, lines = failureLinesOf(failure)): readonly string[] =>
-  lines.map((line) => failure.summary.bareLines?.get(line) ?? line);
+  bareLineListsOf(failure)(lines);
 
 /**
  * Whether a test has run and failed, even if the output has no count. Go's `FAIL pkg [setup failed]` means that no test
  * of the package has run.
  */
-export function namesFailedTest(failure: CommandFailure): boolean {
+export const namesFailedTest = memoize((failure: CommandFailure): boolean => {
+  if (failure.stage !== 'test') return false;
   const lines = bareLinesOf(failure);
   const isPlainFailure = (line: string): boolean => /^FAIL(?:ED)?:? \S/.test(line) && !/\[\w+ failed\]$/.test(line);
-  return failure.stage === 'test' && (findTestName(lines) !== undefined || lines.some(isPlainFailure));
-}
+  return findTestName(lines) !== undefined || lines.some(isPlainFailure);
+});
 
 /** Returns the keys of the failure lines with which a runner reports a test as soon as it fails. */
 export function listFailedTestKeys({ stage, summary }: CommandFailure): readonly string[] {
@@ -78,8 +86,12 @@ const maxEarlierLines = 20;
 export function toFailureReport(failure: CommandFailure, stepFolder: string, tail = failure.tail): FailureReport {
   const { command, folder = stepFolder, exitDescription } = failure;
   const shownText = tail.replaceAll(/\s+/g, ' ');
-  const earlierLines = failureLinesOf(failure).filter((line) => !shownText.includes(line));
-  const output = earlierLines.length === 0 ? tail : [...earlierLines.slice(0, maxEarlierLines), '…', tail].join('\n');
+  const earlierLines = failureLinesOf(failure)
+    .values()
+    .filter((line) => !shownText.includes(line))
+    .take(maxEarlierLines)
+    .toArray();
+  const output = earlierLines.length === 0 ? tail : [...earlierLines, '…', tail].join('\n');
   return { command, folder, exitDescription, output: withFirstError(failure, output) };
 }
 
@@ -99,10 +111,16 @@ export function withFirstError(
   return isShown ? excerpt : `${first}\n…\n${excerpt}`;
 }
 
+const oldLinesOf = memoize((failure: CommandFailure) =>
+  memoize((added: readonly string[]) => {
+    const addedLines = new Set(added);
+    return { addedLines, oldLines: new Set(failureLinesOf(failure).filter((line) => !addedLines.has(line))) };
+  }),
+);
+
 /** Leaves out the failures that are not `added`, each with the indented lines below it. They would bury the new ones. */
 export function withoutOldFailures(failure: CommandFailure, output: string, added: readonly string[]): string {
-  const addedLines = new Set(added);
-  const oldLines = new Set(failureLinesOf(failure).filter((line) => !addedLines.has(line)));
+  const { addedLines, oldLines } = oldLinesOf(failure)(added);
   let oldIndent = Infinity;
   const kept = output.split('\n').filter((line) => {
     const [text, indent] = [collapseSpaces(line), line.search(/\S/)];
@@ -119,13 +137,20 @@ export function withoutOldFailures(failure: CommandFailure, output: string, adde
  */
 type Difference = { readonly type: 'same' | 'unclear' } | { readonly type: 'worse'; readonly added: readonly string[] };
 
-export function compareSummaries(now: CommandFailure['summary'], before: CommandFailure['summary']): Difference {
+const differencesOf = memoize((now: FailureSummary) =>
+  memoize((before: FailureSummary) => findDifference(now, before)),
+);
+
+export const compareSummaries = (now: FailureSummary, before: FailureSummary): Difference => differencesOf(now)(before);
+
+function findDifference(now: FailureSummary, before: FailureSummary): Difference {
   if (now.digest === before.digest) return { type: 'same' };
   if (now.failureLines.size === 0) return { type: 'unclear' };
   const added = [...now.failureLines].flatMap(([key, lines]) => {
     const oldLines = before.failureLines.get(key) ?? [];
+    if (lines.length <= oldLines.length) return [];
     const known = new Set(oldLines);
-    return lines.length > oldLines.length ? lines.filter((line) => !known.has(line)) : [];
+    return lines.filter((line) => !known.has(line));
   });
   return added.length === 0 ? { type: 'same' } : { type: 'worse', added };
 }

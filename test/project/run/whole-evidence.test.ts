@@ -2,8 +2,10 @@
 
 import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Tree } from '../../../src/ecosystems/tree.ts';
+import { judgeStep } from '../../../src/project/judge/step.ts';
+import { listSteps } from '../../../src/project/results.ts';
 import { job, pipelineOf, treeOf, workflow } from '../support.ts';
 import { suite, useRepository } from './repository.ts';
 
@@ -20,6 +22,19 @@ const oldErrors = (count: number): string => `seq -f 'old.c:%.0f: error: no' ${c
 test('a new error after 6,000 old ones counts', async () => {
   const files = withSteps(`${oldErrors(6_000)}; grep -q bad a.c && echo 'a.c:1: error: bad'; exit 1`);
   expect((await verify(files, change)).type).toBe('failed');
+});
+
+test('judging a failure again does not read its lines again', async () => {
+  const { start } = await verify(withSteps(`${oldErrors(100)}; exit 1`), change);
+  const [old] = listSteps(start.results).filter((step) => step.type === 'failed');
+  if (old === undefined) throw new Error('the linter has not failed on the base commit');
+  const failureLines = new Map([...old.failure.summary.failureLines, ['new', ['a.c:1: error: bad']]]);
+  const summary = { ...old.failure.summary, digest: 'other', failureLines };
+  const step = { ...old, failure: { ...old.failure, summary } };
+  const comparison = { pipeline: await pipelineOf(treeOf(suite)), change: {}, start: start.results };
+  const passes = [vi.spyOn(failureLines, 'values'), vi.spyOn(failureLines, Symbol.iterator)];
+  expect(many(3, () => judgeStep(step, comparison).result)).toEqual(['failed', 'failed', 'failed']);
+  expect(passes.map(({ mock }) => mock.calls.length)).toEqual([1, 1]);
 });
 
 test('errors that differ only after 500 characters are different, unless only a duration differs', async () => {
