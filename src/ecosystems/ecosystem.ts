@@ -17,8 +17,10 @@ export interface ProjectCommand {
   readonly substituteCheck?: string;
   /** Set for a build of workspace members that the peer has composed, because the root has no `build` script. */
   readonly isMadeUp?: true;
-  /** Set for the build of a workspace. If it fails, each of these runs alone, so that one failure hides no other. */
+  /** Set for the build of a workspace. If it fails, those that it has not built run alone, so that one failure hides no other. */
   readonly memberBuilds?: readonly ProjectCommand[];
+  /** Set for a made-up build that goes on after a failed member, and names each such member, as npm does. */
+  readonly namesFailedMembers?: boolean;
   /** Set for a build whose output is committed, and imported by tests. Without the build, they would test old code. */
   readonly hasImportedOutput?: boolean;
   /** Set for the build of a member without tests. */

@@ -136,6 +136,8 @@ export interface FailureSummary {
   readonly failedHost?: string | undefined;
   /** The toolchain that rustup lacks, such as `1.91.0`. */
   readonly missingRust?: string | undefined;
+  /** The folders of the members that the build of a workspace has reported. */
+  readonly members?: { readonly built: readonly string[]; readonly failed: readonly string[] };
 }
 
 /** Why a tool or a service is not there. */

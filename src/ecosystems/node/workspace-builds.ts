@@ -5,6 +5,7 @@
  */
 
 import { posix } from 'node:path';
+import { shellQuote } from '../../base/console-text.ts';
 import { createCommand, type ProjectCommand, type TestSuite } from '../ecosystem.ts';
 import { foldersAround } from '../tree.ts';
 import { hasOwnTests, importsCommittedOutput, needsBuild, readNamesInTests } from './build.ts';
@@ -53,17 +54,29 @@ async function splitMembers({ root, members }: BuiltWorkspace) {
 const toBuildLine = ({ root, manager }: BuiltWorkspace, member: NodePackage): string =>
   inPackage(root, member, `${manager} run build`);
 
+/** A made-up build prints this, and a member's folder, when it has built that member. */
+export const builtMemberMark = 'built-member=';
+
 /**
- * Builds these members in their order. Each start of npm takes about 0.25 s, so one start builds them all: npm keeps the
- * order of its options. pnpm's `--filter` would sort the members again, and misses dependencies such as `workspace:../a`.
+ * Each start of npm takes about 0.25 s, so one start builds all members: npm keeps the order of its options. pnpm's
+ * `--filter` would sort the members again, and misses dependencies such as `workspace:../a`.
  */
-function toCombinedBuildLine(workspace: BuiltWorkspace, built: readonly NodePackage[]): string {
-  const { root, members, manager } = workspace;
+function buildsInOneStart({ members, manager }: BuiltWorkspace, built: readonly NodePackage[]): boolean {
   // For npm, a folder also selects the members directly inside it.
   const parents = new Set(members.map(({ tree }) => posix.dirname(tree.folder)));
-  return manager === 'npm' && !built.some(({ tree }) => parents.has(tree.folder))
-    ? `npm run build ${built.map((member) => `-w ${toQuotedPath(root, member)}`).join(' ')}`
-    : built.map((member) => toBuildLine(workspace, member)).join(' && ');
+  return manager === 'npm' && !built.some(({ tree }) => parents.has(tree.folder));
+}
+
+/** Builds these members in their order. */
+function toCombinedBuildLine(workspace: BuiltWorkspace, built: readonly NodePackage[]): string {
+  if (buildsInOneStart(workspace, built))
+    return `npm run build ${built.map((member) => `-w ${toQuotedPath(workspace.root, member)}`).join(' ')}`;
+  const toMark = ({ tree }: NodePackage): string => `echo ${shellQuote(builtMemberMark + tree.folder)}`;
+  // Nothing can fail after the last member.
+  return built
+    .flatMap((member) => [toBuildLine(workspace, member), toMark(member)])
+    .slice(0, -1)
+    .join(' && ');
 }
 
 const createOwnBuild = async (
@@ -87,6 +100,7 @@ const createMadeUpBuild = async (
     toCombinedBuildLine(workspace, built),
   ),
   isMadeUp: true,
+  namesFailedMembers: buildsInOneStart(workspace, built),
   memberBuilds: await Promise.all(built.map((member) => createOwnBuild(workspace, member))),
 });
 

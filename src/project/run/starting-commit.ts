@@ -13,6 +13,7 @@ import { mergeResults } from '../plan/job-parts.ts';
 import type { BaseFacts } from '../plan/state.ts';
 import {
   browserFaultsOf,
+  exceededLimitOf,
   hasNotStarted,
   hasPassed,
   type InstallTimes,
@@ -56,17 +57,24 @@ const hasFoundErrors = (step: StepResult): boolean =>
 const lacksOwnProgram = (step: StepResult): boolean =>
   step.role === 'check' && (step.type === 'lacks-program' || (step.type === 'failed' && lacksProgram(step.failure)));
 
+/** A build that has ended by itself. The steps that needed it have run all the same. */
+const isBrokenBuild = (step: StepResult): boolean =>
+  step.builtForId !== undefined && !isTimeout(step) && exceededLimitOf(step) === undefined;
+
 /**
- * Beside the change's tests, a failure may come from the lack of cores. So only the steps before it count. Returns null if
- * those have run no tests, or if the setup has failed: a result without that failure would say that the setup works.
+ * Beside the change's tests, a failure may come from the lack of cores. So only the steps before it count, together with
+ * their broken builds: a result without those would say that they work. For the same reason, returns null if any other
+ * part of the setup has failed. Also returns null if the steps have run no tests.
  */
 function keepPasses(result: JobResult): JobResult | null {
-  const failed = result.steps.filter((step) => !hasPassed(step) && step.type !== 'skipped' && !lacksOwnProgram(step));
+  const others = result.steps.filter((step) => !isBrokenBuild(step));
+  const failed = others.filter((step) => !hasPassed(step) && step.type !== 'skipped' && !lacksOwnProgram(step));
   const [first] = failed;
   if (first === undefined && result.cause === null) return result;
-  const steps = first === undefined ? result.steps : result.steps.slice(0, result.steps.indexOf(first));
-  const isUsable = steps.some(runsTests) && !failed.some(({ id }) => id.startsWith(setupIdPrefix));
-  return isUsable ? { ...result, steps, cause: tooSlow } : null;
+  const kept = first === undefined ? others : others.slice(0, others.indexOf(first));
+  const builds = result.steps.filter((step) => isBrokenBuild(step) && kept.some(({ id }) => id === step.builtForId));
+  const isUsable = kept.some(runsTests) && !failed.some(({ id }) => id.startsWith(setupIdPrefix));
+  return isUsable ? { ...result, steps: [...builds, ...kept], cause: tooSlow } : null;
 }
 
 /** What a job's result depends on besides the commit. */

@@ -128,7 +128,7 @@ describe('a workspace without a build script', () => {
 
     test('for each member if it is pnpm, which would choose its own order', async () => {
       expect(await readLine({ 'pnpm-lock.yaml': '' })).toBe(
-        '(cd ./packages/shared && pnpm run build) && (cd ./packages/api && pnpm run build)',
+        '(cd ./packages/shared && pnpm run build) && echo built-member=packages/shared && (cd ./packages/api && pnpm run build)',
       );
     });
 

@@ -1,10 +1,15 @@
 // @module-tag slow
 
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { createCommand } from '../../../src/ecosystems/ecosystem.ts';
+import { listBuiltMembers } from '../../../src/project/run/output/member-builds.ts';
+import { OutputReader } from '../../../src/project/run/output/output-reader.ts';
 import type { Texts } from '../support.ts';
 import { useRepository } from './repository.ts';
 
-const { verify } = useRepository();
+const { verify, folder } = useRepository();
 
 const member = (name: string, fields: object = {}): Texts => ({
   [`packages/${name}/package.json`]: JSON.stringify({
@@ -53,6 +58,27 @@ describe('a build that fails on both commits', () => {
     expect([verdict.type, listBlamed(verdict)]).toEqual(['failed', ['packages/www']]);
   });
 
+  const nested = { 'packages/core/demo/package.json': '{"name": "demo"}' };
+  test.each([
+    ['one start of npm', {}],
+    [
+      'a chain of commands',
+      {
+        ...nested,
+        'package.json': root()['package.json']?.replace('"packages/*"', '"packages/*", "packages/core/*"') ?? '',
+      },
+    ],
+  ])('builds no other member twice in a checkout, with %s', async (_, files) => {
+    const counted = (name: string) => ({
+      [`packages/${name}/build.sh`]: `mkdir -p dist && cp a.js dist && echo "$PWD" >> ~/builds && printf done`,
+    });
+    const cart = member('cart', { dependencies: { art: '*', bad: '*', core: '*' }, scripts: {} });
+    const members = { ...cart, ...member('bad'), ...red('bad'), ...counted('art'), ...counted('core') };
+    const { type } = await verify({ ...shop, ...members, ...files }, harmless);
+    const builds = readFileSync(join(folder.path, 'builds'), 'utf8').trim().split('\n');
+    expect([type, builds.length, new Set(builds).size]).toEqual(['passed', 4, 4]);
+  });
+
   test('prevents the verdict if the tests import its committed output', async () => {
     const files = { ...shop, ...red('core'), 'packages/core/dist/a.js': 'exports.a = 1;' };
     const { type, problem } = await verify(files, { 'packages/cart/a.js': '' });
@@ -74,4 +100,17 @@ test('a member that another imports is built although its output is committed', 
   const files = { ...shop, 'packages/art/dist/a.js': '', 'packages/core/dist/a.js': 'exports.a = 1;' };
   const { failures } = await verify(files, { 'packages/core/a.js': 'exports.a = 2;' });
   expect(failures.map(({ failedTests }) => failedTests?.name)).toEqual(['adds']);
+});
+
+test.each([
+  ['has run to its end', 1, ['a'], ['b']],
+  ['was killed', 137, ['a'], []],
+  ['names no member', 1, [], []],
+  ['names an unknown folder', 1, ['a', 'c'], []],
+])('if npm %s, with the exit code %i and errors in %j, it has built %j', (_, exitCode, failed, built) => {
+  const reader = new OutputReader(['/clone'], () => {});
+  for (const one of failed) reader.push(`npm error location /clone/${one}`);
+  const memberBuilds = ['a', 'b'].map((one) => createCommand({ folder: one }, 'npm run build'));
+  const build = { isMadeUp: true, namesFailedMembers: true, memberBuilds } as const;
+  expect(listBuiltMembers(build, { exitCode, summary: reader.end().summary }).map((one) => one.folder)).toEqual(built);
 });

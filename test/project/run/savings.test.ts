@@ -192,6 +192,17 @@ describe('a baseline run that is still testing when the checks begin', () => {
     ]);
   });
 
+  test('keeps its passing tests together with a build that fails', async () => {
+    const project = projectIn('', holdsUntilAwaited());
+    const files = { ...project, Makefile: `${project.Makefile}build:\n\t@echo 'b.c:1: error: old'; exit 1\n` };
+    const { type, ran } = await verify(files, { 'a.c': 'sum new' }, { rehearses: files });
+    expect([type, on('baseline', ran), on('start', ran)]).toEqual([
+      'passed',
+      ['baseline: make build', 'baseline: make test'],
+      [],
+    ]);
+  });
+
   test('spares no comparison if it has had an older release of the linter', async () => {
     const install = 'mkdir -p node_modules; mkdir "$HOME/installed" || touch node_modules/new';
     provide('npm', `case $1 in install) ${install};; test) sh run.sh;; esac`);

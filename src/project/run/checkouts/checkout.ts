@@ -17,6 +17,7 @@ import { normalizeCommand } from '../../read/commands/commands.ts';
 import { findProjects, listLanguages, type Project } from '../../read/projects.ts';
 import { type CommandFailure, type StepResult, toSetupStep } from '../../results.ts';
 import type { ProjectSettings } from '../../settings.ts';
+import { listBuiltMembers } from '../output/member-builds.ts';
 import type { Programs } from '../programs.ts';
 import { Services } from '../services/services.ts';
 import { Browsers, toBrowserVariables } from '../setup/browsers.ts';
@@ -293,11 +294,11 @@ export abstract class Checkout implements AsyncDisposable {
     return null;
   }
 
-  /** If a failed line is the build of a workspace, builds each member alone. Returns whether their results replace its own. */
+  /** If a failed line is the build of a workspace, builds each member that it has not built. Returns whether their results replace its own. */
   async buildMembers(
     stepId: string,
     failed: BuildLine,
-    { exitCode }: CommandFailure,
+    failure: CommandFailure,
     deadline: Deadline,
     activate: Activate = (command) => command,
   ): Promise<boolean> {
@@ -305,7 +306,8 @@ export abstract class Checkout implements AsyncDisposable {
       .flatMap(({ suites, lints }) => [...suites.flatMap((one) => one.build ?? []), ...lints])
       .find((one) => toBuildKey(one) === toBuildKey(failed));
     // A build that hangs would only use up the time again.
-    if (build?.memberBuilds === undefined || exitCode === null) return false;
+    if (build?.memberBuilds === undefined || failure.exitCode === null) return false;
+    for (const member of listBuiltMembers(build, failure)) this.#builds.getOrInsert(toBuildKey(member), null);
     for (const member of build.memberBuilds) await this.#buildOnce(stepId, member, activate, deadline);
     return build.isMadeUp === true;
   }

@@ -6,6 +6,7 @@ import { Excerpt } from './excerpt.ts';
 import { FailureCollector } from './failures.ts';
 import { GoEvents } from './go-events.ts';
 import { LineOrigins, type OutputLine } from './line-origins.ts';
+import { MemberBuildCollector } from './member-builds.ts';
 import { PrefixStripper } from './prefixes.ts';
 import type { LineOrigin } from './runner-blocks.ts';
 import { SkippedScriptCollector } from './skipped-scripts.ts';
@@ -26,6 +27,7 @@ export class OutputReader {
   readonly #errors = new ErrorCollector();
   readonly #causes = new CauseCollector();
   readonly #skippedScripts = new SkippedScriptCollector();
+  readonly #members = new MemberBuildCollector();
   readonly #excerpt = new Excerpt();
   readonly #counter = new TestCounter();
   readonly #goEvents = new GoEvents(this.#counter);
@@ -62,7 +64,12 @@ export class OutputReader {
     this.#origins.end();
     const tests = this.#counter.end();
     const { endsInFailure } = this.#counter;
-    const summary = { ...this.#failures.end(), ...this.#causes.end(), errors: this.#errors.end() };
+    const summary = {
+      ...this.#failures.end(),
+      ...this.#causes.end(),
+      ...this.#members.end(),
+      errors: this.#errors.end(),
+    };
     const [outputs, skippedScripts] = [Object.fromEntries(this.#outputs), [...this.#skippedScripts.packages]];
     const { failureLineCount } = this.#failures;
     return { tests, endsInFailure, failureLineCount, summary, excerpt: this.#excerpt.end(), outputs, skippedScripts };
@@ -90,5 +97,6 @@ export class OutputReader {
     if (origin !== 'passed') this.#errors.push(bare, kind === 'failure', origin);
     this.#causes.push(bare);
     this.#skippedScripts.push(bare);
+    this.#members.push(bare);
   }
 }
