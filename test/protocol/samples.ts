@@ -263,6 +263,23 @@ export const messages: { readonly [Type in Message['type']]: MessageOf<Type> } =
   progress: { type: 'progress', task, attempt, progress },
   watch: { type: 'watch', entry: watchEntry },
   pulls: { type: 'pulls', pulls: [pullFacts] },
+  'end-query': { type: 'end-query', pulls: [{ repository: pullFacts.repository, number: 12 }] },
+  'waiting-issues': {
+    type: 'waiting-issues',
+    repository: pullFacts.repository,
+    waiting: { blocked: { count: 1, first: [7] }, blockers: { count: 2, first: [6, 'acme/api#3'] } },
+    at: wallMs(9),
+  },
+  parts: {
+    type: 'parts',
+    repository: pullFacts.repository,
+    parent: 7,
+    state: 'running',
+    parts: [{ issue: 8, state: 'started' }],
+    at: wallMs(9),
+  },
+  resolution: { type: 'resolution', task, resolution: { state: 'dismissed', at: wallMs(9), by: 'alpha' } },
+  resolutions: { type: 'resolutions', entries: [{ task, resolution: { state: 'taken', at: wallMs(9), by: null } }] },
 };
 
 export const gossips: { readonly [Type in Gossip['type']]: Extract<Gossip, { type: Type }> } = {
@@ -272,6 +289,9 @@ export const gossips: { readonly [Type in Gossip['type']]: Extract<Gossip, { typ
   progress: messages.progress,
   watch: messages.watch,
   pulls: messages.pulls,
+  'waiting-issues': messages['waiting-issues'],
+  parts: messages.parts,
+  resolution: messages.resolution,
 };
 
 function draftIn(of: TaskBody): MessageOf<'submit'>['draft'] {

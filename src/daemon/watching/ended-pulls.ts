@@ -2,8 +2,8 @@ import { z } from 'zod';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { tryReadFile } from '../../peer/home/files.ts';
 import type { PeerService } from '../../peer/service.ts';
-import { Limits } from '../../protocol/values/limits.ts';
-import { pullStatusSchema } from '../../protocol/watching/watch.ts';
+import { isRealPull, readOldResolution } from '../../protocol/stored/old-pulls.ts';
+import { inBatches, pullStatusSchema } from '../../protocol/watching/watch.ts';
 
 const legacyFileSchema = z.array(pullStatusSchema);
 
@@ -12,7 +12,8 @@ const legacyFileSchema = z.array(pullStatusSchema);
  * tasks.
  */
 export async function importLegacyEndedPulls(service: Pick<PeerService, 'sendCommand'>, path: string): Promise<void> {
-  const pulls = parseJsonAs(legacyFileSchema, (await tryReadFile(path)) ?? '') ?? [];
-  for (let offset = 0; offset < pulls.length; offset += Limits.pullsPerMessage)
-    await service.sendCommand({ type: 'pulls', pulls: pulls.slice(offset, offset + Limits.pullsPerMessage) });
+  const entries = parseJsonAs(legacyFileSchema, (await tryReadFile(path)) ?? '') ?? [];
+  for (const pulls of inBatches(entries.filter(isRealPull))) await service.sendCommand({ type: 'pulls', pulls });
+  for (const resolved of entries.flatMap((entry) => readOldResolution(entry) ?? []))
+    await service.sendCommand({ type: 'resolve', ...resolved });
 }

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { every } from '../../base/supervisor.ts';
 import { tryReadFile, writeAtomically } from '../../peer/home/files.ts';
+import { isRealPull } from '../../protocol/stored/old-pulls.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { type PullRequestStatus, pullIdOf, pullStatusSchema } from '../../protocol/watching/watch.ts';
 
@@ -30,7 +31,12 @@ export class KnownPulls {
   /** A missing or damaged file only costs those requests. */
   static async open(path: string, listCurrent: () => readonly PullRequestStatus[]): Promise<KnownPulls> {
     const restored = await tryReadFile(path)
-      .then((text) => z.array(pullStatusSchema).parse(JSON.parse(text ?? '[]')))
+      .then((text) =>
+        z
+          .array(pullStatusSchema)
+          .parse(JSON.parse(text ?? '[]'))
+          .filter(isRealPull),
+      )
       .catch(() => []);
     return new KnownPulls(path, listCurrent, restored);
   }

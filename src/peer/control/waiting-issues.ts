@@ -1,5 +1,3 @@
-import { queueRefOf } from '../../protocol/watching/queue.ts';
-import { pullIdOf } from '../../protocol/watching/watch.ts';
 import type { View } from '../core/view.ts';
 import type { PeersJson } from './schemas/peer.ts';
 
@@ -8,20 +6,18 @@ const reportTtlMs = 15 * 60_000;
 
 /** Returns the issues that wait without a task. Without a poller, nobody knows whether they still do. */
 export function waitingIssuesJson(
-  view: Pick<View, 'watches' | 'pulls'>,
+  view: Pick<View, 'watches' | 'waitingIssues'>,
   nowMs: number,
 ): Pick<PeersJson, 'queues' | 'waitingIssues'> {
   const polled = view.watches().filter(({ poller }) => poller !== null);
-  if (polled.length === 0) return {};
-  const statuses = new Map(view.pulls().map((status) => [pullIdOf(status), status]));
   const reports = polled.flatMap(({ key, watch: { owner, name, maxOpen = 0 } }) => {
-    const status = statuses.get(pullIdOf(queueRefOf(key)));
-    return status && nowMs - status.at < reportTtlMs ? { repository: `${owner}/${name}`, maxOpen, status } : [];
+    const report = view.waitingIssues(key);
+    return report && nowMs - report.at < reportTtlMs ? { ...report, repository: `${owner}/${name}`, maxOpen } : [];
   });
-  const queues = reports.flatMap(({ repository, maxOpen, status: { queued } }) =>
-    maxOpen > 0 && queued ? { repository, waiting: queued, maxOpen } : [],
+  const queues = reports.flatMap(({ repository, maxOpen, waiting: { queued } }) =>
+    maxOpen > 0 && queued ? { repository, waiting: queued.count, maxOpen } : [],
   );
-  const waitingIssues = reports.flatMap(({ repository, status: { waiting = {} } }) =>
+  const waitingIssues = reports.flatMap(({ repository, waiting }) =>
     Object.keys(waiting).length > 0 ? { repository, ...waiting } : [],
   );
   return { ...(queues.length > 0 && { queues }), ...(waitingIssues.length > 0 && { waitingIssues }) };

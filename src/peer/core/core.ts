@@ -1,6 +1,6 @@
 import type { Hello } from '../../protocol/mesh/hello.ts';
 import type { MembershipStatus } from '../../protocol/mesh/member.ts';
-import type { Message } from '../../protocol/messages.ts';
+import type { Gossip, Message } from '../../protocol/messages.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { CommandId, Now, PeerId, TaskId } from '../../protocol/values/ids.ts';
 import { dispatchGossip, dispatchMessage } from './inbox.ts';
@@ -197,6 +197,12 @@ export class Core {
     bidder.scheduleBids(step);
   }
 
+  /** Tells every peer, starting with this one. */
+  #announce(news: Exclude<Gossip, { type: 'task' }>, step: Step): void {
+    dispatchGossip(this.#machines, this.#machines.config.self, news, step);
+    step.broadcast(news);
+  }
+
   #onCommand(id: CommandId, command: Command, step: Step): void {
     const { config, generations, submissions, requests, drain, bidder, watches, pollers, members } = this.#machines;
     switch (command.type) {
@@ -255,9 +261,14 @@ export class Core {
       case 'read-claims':
         return this.#machines.claimKeeper.read(id, command.repository, command.maxAgeMs, step);
       case 'pulls':
-        return this.#machines.resolutions.broadcastPulls(id, command.pulls, step);
+        this.#announce({ type: 'pulls', pulls: [...command.pulls] }, step);
+        return step.reply(id, { type: 'pulls-noted' });
+      case 'report':
+        this.#announce(command.report, step);
+        return step.reply(id, { type: 'reported' });
       case 'resolve':
-        return this.#machines.resolutions.resolve(id, command.task, command.resolution, step);
+        this.#announce({ type: 'resolution', task: command.task, resolution: command.resolution }, step);
+        return step.reply(id, { type: 'resolved' });
       case 'drain':
         if (command.isRestart) this.#machines.claimKeeper.keepForRestart();
         return drain.begin(id, step);

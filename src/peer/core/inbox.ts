@@ -101,6 +101,10 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
       return sync.onEntries(from, message, step);
     case 'watches':
       return machines.watches.onEntries(from, message, step);
+    case 'resolutions':
+      return machines.resolutions.onMissed(from, message, step);
+    case 'end-query':
+      return machines.resolutions.onEndQuery(from, message.pulls, step);
     case 'members':
       machines.members.onMembers(from, message.members, message, step);
       return machines.claimKeeper.onPeersChanged(step);
@@ -128,6 +132,9 @@ export function dispatchMessage(machines: Machines, from: PeerId, message: Recei
     case 'progress':
     case 'watch':
     case 'pulls':
+    case 'waiting-issues':
+    case 'parts':
+    case 'resolution':
       return dispatchGossip(machines, from, message, step);
     default:
       return message satisfies never;
@@ -169,6 +176,11 @@ export function dispatchGossip(machines: Machines, from: PeerId, gossip: Receive
     case 'watch':
       return machines.watches.applyRemote([gossip.entry], step);
     case 'pulls':
-      return machines.resolutions.onPulls(from, gossip.pulls, step);
+      return machines.resolutions.onPulls(gossip.pulls, step);
+    case 'waiting-issues':
+    case 'parts':
+      return machines.resolutions.onReport(gossip, step);
+    case 'resolution':
+      return machines.resolutions.record(gossip.task, gossip.resolution, step);
   }
 }

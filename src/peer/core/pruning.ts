@@ -16,6 +16,7 @@ import type { CatalogueEntry } from './tasks/catalogue.ts';
 import { mayHaveSavedWork, shouldKeepWork } from './tasks/saved-work.ts';
 import { findKeptSessions } from './tasks/sessions.ts';
 import { findSurplusTasks } from './tasks/surplus.ts';
+import type { IssueReports } from './watches/issue-reports.ts';
 import type { PullRequestCache } from './watches/pull-request-cache.ts';
 import type { Resolutions } from './watches/resolutions.ts';
 import type { Bidder } from './worker/bidder.ts';
@@ -48,6 +49,7 @@ export class Pruning {
   readonly #deps: ElectorDeps;
   readonly #owners: TaskDataOwners;
   readonly #pullRequests: PullRequestCache;
+  readonly #reports: IssueReports;
   /**
    * Maps each abandoned task to the time since which a majority of its electors has been online. If those electors
    * store the task, they will soon elect a leader.
@@ -56,10 +58,11 @@ export class Pruning {
   /** Ended tasks whose checkpoints were deleted because no retry or follow-up can use them any more. */
   readonly #tasksWithDeletedCheckpoints = new Set<TaskId>();
 
-  constructor(deps: ElectorDeps, owners: TaskDataOwners, pullRequests: PullRequestCache) {
+  constructor(deps: ElectorDeps, owners: TaskDataOwners, pullRequests: PullRequestCache, reports: IssueReports) {
     this.#deps = deps;
     this.#owners = owners;
     this.#pullRequests = pullRequests;
+    this.#reports = reports;
   }
 
   /** Cleans up after ended tasks and prunes old tasks. Called every few seconds. */
@@ -96,6 +99,7 @@ export class Pruning {
       ({ id, entry, isSuperseded }) =>
         tasksWithSessions.has(entry) ||
         shouldKeepWork(id, catalogue, step, config.timing) ||
+        this.#reports.hasOpenParts(entry) ||
         (!isSuperseded && this.#pullRequests.isUnderReview(entry, step)),
     );
     for (const { entry } of surplus) this.#prune(entry, step);

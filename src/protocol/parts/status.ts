@@ -1,5 +1,7 @@
 import { z } from 'zod';
+import { wallMsSchema } from '../values/ids.ts';
 import { Limits } from '../values/limits.ts';
+import { watchKeySchema } from '../watching/watch.ts';
 
 /**
  * - `unmade`: it has no issue yet.
@@ -11,7 +13,12 @@ import { Limits } from '../values/limits.ts';
 export const PartStates = ['unmade', 'waiting', 'started', 'ended', 'skipped', 'done'] as const;
 export type PartState = (typeof PartStates)[number];
 
-/** The issue and the state of each part, as the poller tells every PC. */
-export const partsStatusSchema = z
-  .array(z.tuple([z.int().positive().nullable(), z.enum(PartStates)]))
-  .max(Limits.parts);
+/** How far an issue that is built in parts has got, as of the last poll. */
+export const partsStatusSchema = z.object({
+  repository: watchKeySchema,
+  parent: z.int().positive(),
+  state: z.enum(['running', 'stopped', 'closed']),
+  parts: z.array(z.object({ issue: z.int().positive().nullable(), state: z.enum(PartStates) })).max(Limits.parts),
+  at: wallMsSchema,
+});
+export type PartsStatus = Readonly<z.infer<typeof partsStatusSchema>>;

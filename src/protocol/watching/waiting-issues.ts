@@ -1,14 +1,11 @@
-/** The labelled issues of one repository that have no task yet, as `queue.ts` sends them. */
+/** The labelled issues of one repository that have no task yet. */
 import { z } from 'zod';
-import { encodeCbor } from '../values/cbor.ts';
-import { Limits } from '../values/limits.ts';
 
-/** No peer sends a larger list, and the bound keeps a message of statuses within one frame. */
-const isSmall = (list: readonly unknown[]): boolean => encodeCbor(list).length <= Limits.unknownFields;
+const maxListed = 100;
 
 /** Counts all items, and lists the first ones. */
 const excerptOf = <Item extends z.ZodType>(item: Item) =>
-  z.object({ count: z.int().nonnegative(), first: z.array(item).max(100).refine(isSmall).readonly() }).exactOptional();
+  z.object({ count: z.int().nonnegative(), first: z.array(item).max(maxListed).readonly() }).exactOptional();
 
 const issueNumberSchema = z.int().positive();
 
@@ -29,3 +26,10 @@ export type WaitingIssues = Readonly<z.infer<typeof waitingIssuesSchema>>;
 
 /** The same lists in full, the most important items first. */
 export type WaitingIssueLists = { readonly [Name in keyof WaitingIssues]-?: NonNullable<WaitingIssues[Name]>['first'] };
+
+export const toExcerpts = (lists: WaitingIssueLists): WaitingIssues =>
+  Object.fromEntries(
+    Object.entries(lists)
+      .filter(([, items]) => items.length > 0)
+      .map(([name, items]) => [name, { count: items.length, first: items.slice(0, maxListed) }]),
+  );

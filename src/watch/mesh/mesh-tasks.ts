@@ -3,9 +3,8 @@ import type { SubmitReply } from '../../protocol/messages.ts';
 import { isTerminal, type TaskState } from '../../protocol/state.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import type { TaskKey } from '../../protocol/values/ids.ts';
-import { Limits } from '../../protocol/values/limits.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
-import { type PullRequestStatus, watchKeyOf } from '../../protocol/watching/watch.ts';
+import { inBatches, type PullRequestStatus, watchKeyOf } from '../../protocol/watching/watch.ts';
 import { listRounds } from '../tasks/issue-rounds.ts';
 import type { TaskLookup } from '../tasks/known-task.ts';
 import type { Mesh, MeshCommand } from './mesh.ts';
@@ -42,9 +41,7 @@ export function listIssuesWithOpenTask(
 }
 
 export async function broadcastPulls(mesh: Mesh, statuses: readonly PullRequestStatus[]): Promise<void> {
-  const pulls = alsoUnderFormerNames(mesh.view(), statuses);
-  for (let offset = 0; offset < pulls.length; offset += Limits.pullsPerMessage)
-    await mesh.send({ type: 'pulls', pulls: pulls.slice(offset, offset + Limits.pullsPerMessage) });
+  for (const pulls of inBatches(alsoUnderFormerNames(mesh.view(), statuses))) await mesh.send({ type: 'pulls', pulls });
 }
 
 export async function submitTask(mesh: Mesh, command: Extract<MeshCommand, { draft: Draft }>): Promise<SubmitReply> {

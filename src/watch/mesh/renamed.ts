@@ -1,7 +1,7 @@
 import type { TaskKey } from '../../protocol/values/ids.ts';
 import { replaceKeyRepository } from '../../protocol/values/task-key.ts';
 import { listRenames } from '../../protocol/watching/repository-names.ts';
-import { type PullRequestStatus, watchKeyOf } from '../../protocol/watching/watch.ts';
+import { type WatchKey, watchKeyOf } from '../../protocol/watching/watch.ts';
 import type { KnownRound, KnownTask, TaskLookup } from '../tasks/known-task.ts';
 import type { MeshView } from './mesh.ts';
 
@@ -69,11 +69,11 @@ function mergeRounds(roundsByName: readonly (readonly KnownRound[])[]): readonly
     .sort((a, b) => a.round - b.round);
 }
 
-/** The way back: the core matches a pull request to its tasks by the repository's name as a task has stored it. */
-export function alsoUnderFormerNames(
+/** The way back: the core matches a status to its tasks by the repository's name as a task has stored it. */
+export function alsoUnderFormerNames<T extends { readonly repository: WatchKey }>(
   view: MeshView,
-  pulls: readonly PullRequestStatus[],
-): readonly PullRequestStatus[] {
+  pulls: readonly T[],
+): T[] {
   const renames = listRenames(view.watches()).filter(({ until }) => until === Infinity);
   return pulls.flatMap((pull) => [
     ...renames.filter(({ to }) => to === pull.repository).map(({ from }) => ({ ...pull, repository: from })),

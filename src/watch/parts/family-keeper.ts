@@ -2,6 +2,7 @@ import { MeshComments } from '../../forge/comments.ts';
 import { isFinalRefusal, nullIfRefused } from '../../forge/errors.ts';
 import { visibleTitle } from '../../forge/text/issue-text.ts';
 import { findingsMarkerPrefix, onceMarker } from '../../forge/text/marker.ts';
+import type { IssueReport } from '../../protocol/messages.ts';
 import { type Part, parseParts } from '../../protocol/parts/sections.ts';
 import { storedReasons } from '../../protocol/task-end.ts';
 import { defaultTiming } from '../../protocol/timing.ts';
@@ -11,7 +12,8 @@ import { isRecheck } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watching/watch.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import type { Mesh } from '../mesh/mesh.ts';
-import { broadcastPulls, isFull } from '../mesh/mesh-tasks.ts';
+import { isFull } from '../mesh/mesh-tasks.ts';
+import { alsoUnderFormerNames } from '../mesh/renamed.ts';
 import {
   editText,
   formatAnswer,
@@ -234,18 +236,15 @@ export class FamilyKeeper {
     for (const step of steps.filter((one) => !isEnded(one) && !isRecheck(one)))
       for (const note of listWords(family))
         await this.#deps.partsTasks.tell(step.id, note, headingOf(this.#number, note));
-    await broadcastPulls(mesh, [
-      {
-        repository: watchKeyOf(forge.name),
-        number: this.#number,
-        state: family.isOpen && phase !== 'ended' ? 'open' : 'closed',
-        checks: null,
-        review: null,
-        isStopped: phase === 'stopped',
-        parts: states.map((state, index) => [progress.parts[index]?.issue ?? null, state]),
-        at: now(),
-      },
-    ]);
+    const status: IssueReport = {
+      type: 'parts',
+      repository: watchKeyOf(forge.name),
+      parent: this.#number,
+      state: !family.isOpen || phase === 'ended' ? 'closed' : phase === 'stopped' ? 'stopped' : 'running',
+      parts: states.map((state, index) => ({ issue: progress.parts[index]?.issue ?? null, state })),
+      at: now(),
+    };
+    for (const report of alsoUnderFormerNames(mesh.view(), [status])) await mesh.send({ type: 'report', report });
     if (family.parent === null || family.record.progress.isEnded) return;
     // Each side knows only its own agents, so the two would overwrite each other's list in turn.
     const isShared = family.claimedIssues?.hasParent || (family.claimedIssues?.parts.length ?? 0) > 0;

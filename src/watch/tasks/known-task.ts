@@ -1,3 +1,4 @@
+import type { PartsStatus } from '../../protocol/parts/status.ts';
 import type { Task } from '../../protocol/record.ts';
 import type { Resolution } from '../../protocol/resolution.ts';
 import { isDuplicate, type TaskState, type TerminalPhase } from '../../protocol/state.ts';
@@ -15,6 +16,7 @@ export interface KnownTask {
   readonly story: readonly TaskHistoryEvent[];
   readonly resolution: Resolution | null;
   readonly pull: PullRequestStatus | null;
+  readonly parts: PartsStatus | null;
   readonly leader: PeerId | null;
   readonly stalled: { readonly type: string } | null;
   /** Set if it is open only until its leader has cancelled it as a duplicate. It will never run. */

@@ -77,6 +77,7 @@ export function makeView(
     answers: [],
     progress: null,
     pull: null,
+    parts: null,
     resolution: null,
     story: [],
     ...more,
@@ -174,6 +175,10 @@ export class FakeService implements PeerService, View {
 
   pulls(): ReturnType<View['pulls']> {
     return [...this.views.values()].flatMap(({ pull }) => pull ?? []);
+  }
+
+  waitingIssues(): ReturnType<View['waitingIssues']> {
+    return null;
   }
 
   watches(): readonly WatchView[] {

@@ -3,32 +3,33 @@ import { statusJson } from '../../../src/peer/control/status-json.ts';
 import { waitingIssuesJson } from '../../../src/peer/control/waiting-issues.ts';
 import type { WatchView } from '../../../src/peer/core/step/io.ts';
 import type { Advert } from '../../../src/protocol/mesh/hello.ts';
-import { encodeCbor } from '../../../src/protocol/values/cbor.ts';
+import { messageSchema } from '../../../src/protocol/messages.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import { Limits } from '../../../src/protocol/values/limits.ts';
-import { encodeQueue } from '../../../src/protocol/watching/queue.ts';
-import { pullStatusSchema, watchKeyOf } from '../../../src/protocol/watching/watch.ts';
+import { toExcerpts, type WaitingIssueLists } from '../../../src/protocol/watching/waiting-issues.ts';
+import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { beta, FakeService, makeView } from './fake-service.ts';
 
 const watch = { owner: 'acme', name: 'shop', label: 'peer', since: wallMs(0), bots: [], budgetUsd: null, maxOpen: 1 };
 const key = watchKeyOf(watch);
 const none = { blocked: [], blockers: [], circular: [], queued: [], deferred: [] };
+const reportOf = (lists: WaitingIssueLists) =>
+  ({ type: 'waiting-issues', repository: key, waiting: toExcerpts(lists), at: wallMs(0) }) as const;
 
-test('thousands of waiting issues are counted, and their numbers fit into what an older PC passes on', () => {
+test('thousands of waiting issues are counted, and the first ones make a message that every PC accepts', () => {
   const many = Array.from({ length: 3_000 }, (_, index) => 70_000 + index);
   const blockers = [18, `${'a'.repeat(100)}/${'b'.repeat(100)}#1`, ...many];
-  const status = encodeQueue(key, { blocked: many, blockers, circular: many, queued: many, deferred: many }, wallMs(0));
-  const { queued, waiting } = pullStatusSchema.parse(status);
-  expect(encodeCbor({ queued, waiting }).length).toBeLessThanOrEqual(Limits.unknownFields);
-  expect([queued, waiting?.blocked?.count, waiting?.blockers?.count]).toEqual([3_000, 3_000, 3_002]);
-  expect([waiting?.blocked?.first[0], waiting?.blockers?.first[0]]).toEqual([70_000, 18]);
+  const report = reportOf({ blocked: many, blockers, circular: many, queued: many, deferred: many });
+  expect(messageSchema.parse(report)).toEqual(report);
+  const { waiting } = report;
+  expect([waiting.queued?.count, waiting.blocked?.count, waiting.blockers?.count]).toEqual([3_000, 3_000, 3_002]);
+  expect([waiting.blocked?.first[0], waiting.blockers?.first[0]]).toEqual([70_000, 18]);
 });
 
 test('waiting issues are shown only while a poller keeps reporting them', () => {
-  const report = encodeQueue(key, { ...none, queued: [4] }, wallMs(0));
+  const report = reportOf({ ...none, queued: [4] });
   const jsonWith = (poller: WatchView['poller'], minutes: number) =>
     waitingIssuesJson(
-      { watches: () => [{ key, watch, poller, isOurs: false }], pulls: () => [report] },
+      { watches: () => [{ key, watch, poller, isOurs: false }], waitingIssues: () => report },
       minutes * 60_000,
     );
   const poller = { peer: beta, name: 'beta' };

@@ -97,6 +97,16 @@ export function describeMessage(message: Message | Gossip): string {
       return `${type} ${watchText(message.entry)}`;
     case 'pulls':
       return `${type} ${message.pulls.map(({ repository, number, state }) => `${repository}!${number} ${state}`).join(', ')}`;
+    case 'end-query':
+      return `${type} ${message.pulls.map(({ repository, number }) => `${repository}!${number}`).join(', ')}`;
+    case 'waiting-issues':
+      return `${type} ${message.repository}`;
+    case 'parts':
+      return `${type} ${message.repository}#${message.parent} ${message.state}`;
+    case 'resolution':
+      return `${type} ${shortTaskId(message.task)} ${message.resolution.state}`;
+    case 'resolutions':
+      return `${type} ${message.entries.length}`;
     case 'watches':
       return `${type} ${message.entries.map(watchText).join(', ')}`;
     case 'claim':

@@ -34,10 +34,13 @@ const status = (changes: Partial<PullRequestStatus>) => {
 const recorded = {
   state: { ...initialState, phase: { name: 'cancelled', reason: storedReasons['order-recorded'], duplicateOf: null } },
 };
-const parent = (changes: Partial<PullRequestStatus> = {}) =>
+const parent = (state: 'running' | 'stopped' = 'running') =>
   task(
     7,
-    { ...(recorded as Partial<TaskView>), ...status(changes) },
+    {
+      ...(recorded as Partial<TaskView>),
+      parts: { repository: watchKeyOf(repository), parent: 7, state, parts: [], at },
+    },
     {
       order: 'approve',
       answers: [{ question: '', answer: 'Yes.', plan: 'Two parts' }],
@@ -71,7 +74,7 @@ test.each<[string, readonly TaskView[], number]>([
   ["a repair of somebody else's pull request", [onPull(true)], 0],
   ['an issue with two parts at work', [parent(), part(10, 1), part(11, 2)], 1],
   ['an issue between two parts', [parent()], 1],
-  ['an issue whose parts are stopped', [parent({ isStopped: true })], 0],
+  ['an issue whose parts are stopped', [parent('stopped')], 0],
 ])('the slots of %s', (_, tasks, count) => {
   expect(countSlots(tasks)).toBe(count);
 });

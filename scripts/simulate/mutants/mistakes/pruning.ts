@@ -1,6 +1,11 @@
 import type { Edit, Mutant } from '../mutant.ts';
 
 const pruning = (find: string, replace: string): Edit => ({ file: 'src/peer/core/pruning.ts', find, replace });
+const resolutions = (find: string, replace: string): Edit => ({
+  file: 'src/peer/core/watches/resolutions.ts',
+  find,
+  replace,
+});
 
 /** Mistakes about what is kept of tasks that ended long ago. */
 export const pruningMutants: readonly Mutant[] = [
@@ -15,11 +20,8 @@ export const pruningMutants: readonly Mutant[] = [
     mistake: 'Pruning: new neighbours neither tell each other of merged pull requests, nor ask about open ones',
     breaks: ['I25'],
     edits: [
-      {
-        file: 'src/peer/core/watches/resolutions.ts',
-        find: '[...this.#pullRequests.all(), ...encodedResolutions, ...queries.values()]',
-        replace: 'encodedResolutions',
-      },
+      resolutions('inBatches(this.#pullRequests.all())', 'inBatches([])'),
+      resolutions('inBatches(queries)', 'inBatches([])'),
     ],
   },
   {

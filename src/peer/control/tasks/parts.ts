@@ -23,20 +23,20 @@ export function partsFieldsOf(
 }
 
 function partsJson(view: TaskView, watches: Watches): PartsJson | null {
-  const { task, state, pull: status } = view;
+  const { task, state, parts: status } = view;
   const order = orderOf(task.body, state);
   const plan = order?.plan ?? findPlan(view);
   if (plan === null || (order === null && !makesParts(task.body, plan, watches))) return null;
   const isUnrecorded = order === null || (order.order === 'approve' && !isTerminal(state));
   const list = parseParts(plan).parts.map(({ number, title, specialties, after }, index) => {
-    const [issue = null, partState = 'unmade'] = (!isUnrecorded && status?.parts?.[index]) || [];
+    const { issue = null, state: partState = 'unmade' } = (!isUnrecorded && status?.parts[index]) || {};
     return { number, title, specialties: [...specialties], after: [...after], issue, state: partState };
   });
   if (order === null) {
     return { state: 'proposed', list, budgetUsd: findWatchOf(task.body.repository, watches)?.budgetUsd ?? null };
   }
   if (isUnrecorded) return { state: 'approved', list };
-  return { state: status?.state === 'closed' ? 'closed' : status?.isStopped ? 'stopped' : 'running', list };
+  return { state: status?.state ?? 'running', list };
 }
 
 /** Returns null unless the task stands for parts that a poller has recorded. @throws ControlError */

@@ -1,28 +1,12 @@
 import type { Tombstone } from '../../../protocol/tombstone.ts';
-import { wallMs } from '../../../protocol/values/ids.ts';
-import { type PullRequestStatus, pullIdOf, watchKeySchema } from '../../../protocol/watching/watch.ts';
+import { type PullRef, type PullRequestStatus, pullIdOf, watchKeySchema } from '../../../protocol/watching/watch.ts';
 import type { Step } from '../step/step.ts';
 import type { Tombstones } from '../tasks/tombstones.ts';
-
-type PullRef = Pick<PullRequestStatus, 'repository' | 'number'>;
 
 const blankStatus = { checks: null, review: null, isStopped: false } as const;
 
 /**
- * Asks a neighbour how a pull request has ended. The query is the status "open at time 0", which is older than any real
- * status. So it replaces none.
- */
-export const toEndQuery = (pull: PullRef): PullRequestStatus => ({
-  ...pull,
-  ...blankStatus,
-  state: 'open',
-  at: wallMs(0),
-});
-
-export const isEndQuery = ({ state, at }: PullRequestStatus): boolean => state === 'open' && at === 0;
-
-/**
- * The pull requests of pruned tasks. Sync compares only stamps, and a merge changes no stamp. Without these queries, a PC
+ * The pull requests of pruned tasks. Sync compares only stamps, and a merge changes no stamp. Without `end-query`, a PC
  * that was off during a merge would never hear of it once the other PCs have pruned the task.
  */
 export class PrunedPulls {
@@ -37,7 +21,7 @@ export class PrunedPulls {
     return this.#tombstones.all().flatMap((one) => (one.resolution === undefined && pullRefOf(one)) || []);
   }
 
-  answer(queries: readonly PullRequestStatus[], step: Step): readonly PullRequestStatus[] {
+  answer(queries: readonly PullRef[], step: Step): readonly PullRequestStatus[] {
     return this.#match(queries).flatMap(([{ repository, number }, { resolution: state }]) =>
       state === 'merged' || state === 'closed' ? { repository, number, ...blankStatus, state, at: step.wallMs } : [],
     );
@@ -50,7 +34,7 @@ export class PrunedPulls {
         this.#tombstones.setResolution(tombstone.task, state, step);
   }
 
-  #match(pulls: readonly PullRequestStatus[]): readonly (readonly [PullRequestStatus, Tombstone])[] {
+  #match<Pull extends PullRef>(pulls: readonly Pull[]): readonly (readonly [Pull, Tombstone])[] {
     if (pulls.length === 0) return [];
     const byId = new Map(pulls.map((pull) => [pullIdOf(pull), pull]));
     return this.#tombstones.all().flatMap((tombstone) => {

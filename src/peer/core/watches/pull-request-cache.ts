@@ -1,6 +1,6 @@
 import type { Timing } from '../../../protocol/timing.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { type PullRequestStatus, pullIdOf, watchKeyOf } from '../../../protocol/watching/watch.ts';
+import { type PullRef, type PullRequestStatus, pullIdOf, watchKeyOf } from '../../../protocol/watching/watch.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import { workExpiryOf } from '../tasks/saved-work.ts';
@@ -28,7 +28,7 @@ export class PullRequestCache {
     return [...this.#byId.values()];
   }
 
-  get(pull: Pick<PullRequestStatus, 'repository' | 'number'>): PullRequestStatus | null {
+  get(pull: PullRef): PullRequestStatus | null {
     return this.#byId.get(pullIdOf(pull)) ?? null;
   }
 
@@ -58,18 +58,17 @@ export class PullRequestCache {
   }
 
   /** Lists the pull requests of done tasks that this peer does not know to have ended. */
-  listUnresolved(): readonly Pick<PullRequestStatus, 'repository' | 'number'>[] {
+  listUnresolved(): readonly PullRef[] {
     return this.#catalogue.all().flatMap((entry) => {
       const isOpen = entry.state.phase.name === 'done' && (this.statusOf(entry)?.state ?? 'open') === 'open';
       return (isOpen && pullRefOf(entry)) || [];
     });
   }
 
-  /** Whether the task has a pull request that may still get reviews, or is an order about parts that go on. */
+  /** Whether the task has a pull request that may still get reviews. */
   isUnderReview(entry: CatalogueEntry, now: Now): boolean {
     const id = pullIdForTask(entry);
-    const isOrder = entry.task.body.order !== undefined;
-    if (id === null || (!isOrder && now.wallMs >= workExpiryOf(entry, this.#timing))) return false;
+    if (id === null || now.wallMs >= workExpiryOf(entry, this.#timing)) return false;
     return (this.#byId.get(id)?.state ?? 'open') === 'open';
   }
 }
@@ -86,21 +85,14 @@ function isNewer(pull: PullRequestStatus, known: PullRequestStatus | undefined):
 const hasChanged = (a: PullRequestStatus, b: PullRequestStatus | undefined): boolean =>
   b === undefined ||
   a.size?.join() !== b.size?.join() ||
-  a.parts?.join() !== b.parts?.join() ||
   a.reason !== b.reason ||
   a.place !== b.place ||
   (
     ['state', 'checks', 'review', 'isStopped', 'waitsFor', 'endedAt', 'head', 'base', 'merge', 'hasRequest'] as const
   ).some((field) => a[field] !== b[field]);
 
-/** An order about parts gets the status of its issue, which has a number like a pull request. */
-function pullRefOf({
-  task,
-  state: { phase },
-}: CatalogueEntry): Pick<PullRequestStatus, 'repository' | 'number'> | null {
-  const { repository, source, order } = task.body;
-  if (order !== undefined && source.type === 'issue' && repository.type === 'github')
-    return { repository: watchKeyOf(repository), number: source.number };
+function pullRefOf({ task, state: { phase } }: CatalogueEntry): PullRef | null {
+  const { repository } = task.body;
   if (phase.name !== 'done' || phase.result.pullRequest === null || repository.type !== 'github') return null;
   return { repository: watchKeyOf(repository), number: phase.result.pullRequest.number };
 }

@@ -1,21 +1,25 @@
-import { decodeResolution, encodeResolution, mergeResolutions, type Resolution } from '../../../protocol/resolution.ts';
+import type { IssueReport, MessageOf } from '../../../protocol/messages.ts';
+import { mergeResolutions, type Resolution } from '../../../protocol/resolution.ts';
 import { isTerminal, type TaskState } from '../../../protocol/state.ts';
-import type { CommandId, PeerId, TaskId } from '../../../protocol/values/ids.ts';
+import { isRealPull } from '../../../protocol/stored/old-pulls.ts';
+import type { PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
-import { type PullRequestStatus, pullIdOf } from '../../../protocol/watching/watch.ts';
+import { inBatches, type PullRef, type PullRequestStatus, pullIdOf } from '../../../protocol/watching/watch.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
-import { isEndQuery, PrunedPulls, toEndQuery } from './pruned-pulls.ts';
+import type { IssueReports } from './issue-reports.ts';
+import { PrunedPulls } from './pruned-pulls.ts';
 import type { PullRequestCache } from './pull-request-cache.ts';
 
 /**
  * Tracks how users resolved ended tasks, for example by merging or dismissing them. A resolution comes from a command,
- * from another peer, or from the state of the task's pull request. Each resolution is stored with its task, broadcast
- * once, and sent to every new neighbour.
+ * from another peer, or from the state of the task's pull request or parts. Each resolution is stored with its task,
+ * broadcast, and sent to every new neighbour.
  */
 export class Resolutions {
   readonly #catalogue: Catalogue;
   readonly #pullRequests: PullRequestCache;
+  readonly #reports: IssueReports;
   readonly #prunedPulls: PrunedPulls;
   /**
    * Resolutions that wait for their task: a neighbour may send a resolution before sync delivers the ended task. Not
@@ -23,67 +27,64 @@ export class Resolutions {
    */
   readonly #pending = new Map<TaskId, Resolution>();
 
-  constructor(catalogue: Catalogue, pulls: PullRequestCache) {
+  constructor(catalogue: Catalogue, pulls: PullRequestCache, reports: IssueReports) {
     this.#catalogue = catalogue;
     this.#pullRequests = pulls;
+    this.#reports = reports;
     this.#prunedPulls = new PrunedPulls(catalogue.tombstones);
   }
 
-  resolve(commandId: CommandId, task: TaskId, resolution: Resolution, step: Step): void {
-    this.#record(task, resolution, step);
-    step.broadcast({ type: 'pulls', pulls: [encodeResolution(task, resolution)] });
-    step.reply(commandId, { type: 'resolved' });
-  }
-
-  /** Applies the pull request states that this peer has polled, and broadcasts them. */
-  broadcastPulls(commandId: CommandId, pulls: readonly PullRequestStatus[], step: Step): void {
-    this.#apply(pulls, step);
-    step.broadcast({ type: 'pulls', pulls: [...pulls] });
-    step.reply(commandId, { type: 'pulls-noted' });
-  }
-
-  /** Handles a `pulls` message. Each entry is a pull request state, an encoded resolution, or a query. */
-  onPulls(from: PeerId, entries: readonly PullRequestStatus[], step: Step): void {
-    // The states come first, because one of them may say that a pull request was reopened.
-    this.#apply(
-      entries.filter((entry) => !isEndQuery(entry)),
-      step,
-    );
-    // The neighbour has got the cached statuses already, and they have more details.
-    const queries = entries.filter((entry) => isEndQuery(entry) && this.#pullRequests.get(entry) === null);
-    sendPulls(from, this.#prunedPulls.answer(queries, step), step);
-  }
-
-  #apply(updates: readonly PullRequestStatus[], step: Step): void {
-    const pulls: PullRequestStatus[] = [];
-    for (const update of updates) {
-      const decoded = decodeResolution(update);
-      if (decoded === null) pulls.push(update);
-      else this.#record(decoded.task, decoded.resolution, step);
+  /** What is news here may be news to the PCs that are no neighbours of the sender, so it is passed on. */
+  onMissed(from: PeerId, { entries }: MessageOf<'resolutions'>, step: Step): void {
+    for (const { task, resolution } of entries) {
+      const before = this.#catalogue.get(task)?.resolution ?? null;
+      this.record(task, resolution, step);
+      if (!isSameResolution(before, this.#catalogue.get(task)?.resolution ?? null))
+        step.broadcast({ type: 'resolution', task, resolution }, [from]);
     }
+  }
+
+  onPulls(statuses: readonly PullRequestStatus[], step: Step): void {
+    const pulls = statuses.filter(isRealPull);
     for (const entry of this.#pullRequests.applyUpdates(pulls, step)) this.persist(entry, step);
     this.#prunedPulls.applyUpdates(pulls, step);
   }
 
+  onReport(report: IssueReport, step: Step): void {
+    for (const entry of this.#reports.apply(report, step)) this.persist(entry, step);
+  }
+
+  onEndQuery(from: PeerId, queries: readonly PullRef[], step: Step): void {
+    // The neighbour has got the cached statuses already, and they have more details.
+    const uncached = queries.filter((pull) => this.#pullRequests.get(pull) === null);
+    for (const pulls of inBatches(this.#prunedPulls.answer(uncached, step))) step.send(from, { type: 'pulls', pulls });
+  }
+
   /**
-   * Sends the known pull requests and resolutions to a new neighbour, which has missed their broadcasts. Asks about the
-   * pull requests whose end this peer may have missed.
+   * Sends a new neighbour what it has missed, and asks about the pull requests whose end this peer may have missed.
+   * The statuses come before the query, because one of them may say that a pull request was reopened.
    */
   sendToNewPeer(peer: PeerId, step: Step): void {
-    const encodedResolutions = this.#catalogue.all().flatMap((entry) => {
-      const resolution = this.#pullRequests.statusOf(entry) === null ? this.resolutionOf(entry) : null;
-      return resolution === null ? [] : [encodeResolution(entry.task.id, resolution)];
+    const resolutions = this.#catalogue.all().flatMap((entry) => {
+      const hasStatus = (this.#pullRequests.statusOf(entry) ?? this.#reports.partsOf(entry)) !== null;
+      const resolution = hasStatus ? null : this.resolutionOf(entry);
+      return resolution === null ? [] : { task: entry.task.id, resolution };
     });
     const unresolved = [...this.#pullRequests.listUnresolved(), ...this.#prunedPulls.listUnresolved()];
-    const queries = new Map(unresolved.map((pull) => [pullIdOf(pull), toEndQuery(pull)]));
-    sendPulls(peer, [...this.#pullRequests.all(), ...encodedResolutions, ...queries.values()], step);
+    const queries = [...new Map(unresolved.map((pull) => [pullIdOf(pull), pull])).values()];
+    for (const report of this.#reports.all()) step.send(peer, report);
+    for (const entries of inBatches(resolutions)) step.send(peer, { type: 'resolutions', entries });
+    for (const pulls of inBatches(this.#pullRequests.all())) step.send(peer, { type: 'pulls', pulls });
+    for (const pulls of inBatches(queries)) step.send(peer, { type: 'end-query', pulls });
   }
 
   resolutionOf(entry: CatalogueEntry): Resolution | null {
     const { task, state, resolution: storedResolution } = entry;
     if (!isTerminal(state)) return null;
+    const parts = this.#reports.partsOf(entry);
+    if (parts !== null) return parts.state === 'closed' ? toResolution('closed', parts, storedResolution) : null;
     const pull = this.#pullRequests.statusOf(entry);
-    if (pull !== null) return resolutionFromPull(pull, storedResolution);
+    if (pull !== null) return pull.state === 'open' ? null : toResolution(pull.state, pull, storedResolution);
     const combinedResolution = mergeResolutions(
       storedResolution ?? resolutionFromTakeover(state),
       this.#pending.get(task.id) ?? null,
@@ -100,7 +101,7 @@ export class Resolutions {
     if (!isSameResolution(resolution, entry.resolution)) this.#catalogue.setResolution(entry.task.id, resolution, step);
   }
 
-  #record(task: TaskId, resolution: Resolution, step: Step): void {
+  record(task: TaskId, resolution: Resolution, step: Step): void {
     this.#pending.set(task, mergeResolutions(this.#pending.get(task) ?? null, resolution) ?? resolution);
     const entry = this.#catalogue.get(task);
     if (entry !== undefined) this.persist(entry, step);
@@ -111,20 +112,12 @@ export class Resolutions {
   }
 }
 
-function sendPulls(peer: PeerId, pulls: readonly PullRequestStatus[], step: Step): void {
-  for (let offset = 0; offset < pulls.length; offset += Limits.pullsPerMessage)
-    step.send(peer, { type: 'pulls', pulls: pulls.slice(offset, offset + Limits.pullsPerMessage) });
-}
-
-/**
- * Derives a resolution from a merged or closed pull request. If GitHub did not report when that happened, uses the time
- * of the first poll that detected it.
- */
-function resolutionFromPull(
-  { state, at, endedAt, endedBy }: PullRequestStatus,
+/** If the forge did not report when a pull request or an issue has ended, uses the time of the first poll that saw it. */
+function toResolution(
+  state: 'merged' | 'closed',
+  { at, endedAt, endedBy }: Pick<PullRequestStatus, 'at' | 'endedAt' | 'endedBy'>,
   storedResolution: Resolution | null,
-): Resolution | null {
-  if (state === 'open') return null;
+): Resolution {
   const previous = storedResolution?.state === state ? storedResolution : null;
   return { state, at: endedAt ?? previous?.at ?? at, by: endedBy ?? previous?.by ?? null };
 }

@@ -1,10 +1,9 @@
 import { type IssueName, isSameRepository, slugOf } from '../../../forge/names.ts';
 import type { WallMs } from '../../../protocol/values/ids.ts';
 import { issueKey } from '../../../protocol/values/task-key.ts';
-import { encodeQueue } from '../../../protocol/watching/queue.ts';
-import type { WaitingIssueLists } from '../../../protocol/watching/waiting-issues.ts';
+import { toExcerpts, type WaitingIssueLists } from '../../../protocol/watching/waiting-issues.ts';
 import { watchKeyOf } from '../../../protocol/watching/watch.ts';
-import { broadcastPulls, roundsOf } from '../../mesh/mesh-tasks.ts';
+import { roundsOf } from '../../mesh/mesh-tasks.ts';
 import { latestOf } from '../../tasks/rounds.ts';
 import type { Sources } from '../read/sources.ts';
 
@@ -31,7 +30,8 @@ export class WaitReporter {
     const lists = this.#toLists(waits.toSorted((a, b) => a.issue - b.issue));
     const [version, at] = [JSON.stringify(lists), now()];
     if (version === this.#last?.version && Math.abs(at - this.#last.at) < repeatMs) return;
-    await broadcastPulls(mesh, [encodeQueue(watchKeyOf(watch()), lists, at)]);
+    const report = { type: 'waiting-issues', repository: watchKeyOf(watch()), waiting: toExcerpts(lists), at } as const;
+    await mesh.send({ type: 'report', report });
     this.#last = { version, at };
   }
 

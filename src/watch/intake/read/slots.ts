@@ -29,13 +29,13 @@ export function listTakenSlots(lookup: TaskLookup, repository: RepositoryName, n
   return new Set(holders.map(({ task: { body } }) => (body.part ? issueKey(repository, body.part.parent) : body.key)));
 }
 
-function isInProgress({ task: { id, body }, state, resolution, pull }: KnownTask, lookup: TaskLookup): boolean {
+function isInProgress({ task: { id, body }, state, resolution, parts }: KnownTask, lookup: TaskLookup): boolean {
   // A task that adds to a pull request leaves the slot to that pull request, unless it is a round of the issue itself.
   const existing = existingBranchOf(body);
   if (existing?.isAdopted || (existing?.pull && parseIssueKey(body.key) === null)) return false;
   if (!isTerminal(state)) return true;
   const hasAsked = questionOf(state) !== null;
   // Between two parts, only the parent's last order shows that the work goes on.
-  const hasParts = orderOf(body, state) !== null && !(pull?.isStopped ?? body.order === 'stop');
+  const hasParts = orderOf(body, state) !== null && (parts ? parts.state !== 'stopped' : body.order !== 'stop');
   return (hasAsked || hasParts) && resolution === null && findLatestTask(lookup, body.key)?.task.id === id;
 }

@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { tombstoneJson } from '../../../../src/peer/control/json.ts';
 import { waitingIssuesJson } from '../../../../src/peer/control/waiting-issues.ts';
+import type { PartsStatus } from '../../../../src/protocol/parts/status.ts';
+import type { TaskSource } from '../../../../src/protocol/task/source.ts';
 import { type HostId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../../src/protocol/values/limits.ts';
-import { encodeQueue } from '../../../../src/protocol/watching/queue.ts';
+import { toExcerpts } from '../../../../src/protocol/watching/waiting-issues.ts';
 import { type PullRequestStatus, type WatchKey, watchKeyOf } from '../../../../src/protocol/watching/watch.ts';
 import { type PublishScript, someCommit } from '../../../sim/pc/script.ts';
 import { World } from '../../../sim/world.ts';
@@ -40,17 +42,14 @@ describe('the state of a pull request', () => {
     for (const name of names) expect(world.task(name, task)?.pull).toMatchObject({ state: 'open', checks: 'passed' });
   });
 
-  it('is what older peers send for a branch in a folder', () => {
+  it('is a resolution for a branch in a folder', () => {
     const result = { branch: 'peer/task-1', commit: someCommit, pullRequest: null };
     const world = new World(five, { publish: () => [5, { type: 'done', result, costUsd: null }] });
     world.runFor(100);
     const repository = { type: 'path', path: '/home/anna/tools', host: 'here' as HostId } as const;
     const task = submitted(world, world.submit('alpha', { repository }));
     untilPhase(world, task, 'done');
-    world.command('beta', {
-      type: 'pulls',
-      pulls: [facts(1, { repository: `_/${task}` as WatchKey, state: 'merged' })],
-    });
+    world.command('beta', { type: 'resolve', task, resolution: { state: 'merged', at: wallMs(1_000), by: null } });
     world.runFor(200);
     for (const name of names) expect(world.task(name, task)?.resolution).toMatchObject({ state: 'merged' });
   });
@@ -158,6 +157,23 @@ describe('the state of a pull request', () => {
     expect(world.task('gamma', task)?.resolution).toEqual(resolution);
   });
 
+  it('is passed on, as a dismissal that a PC has made alone, to the PCs that are not its neighbours', () => {
+    const fails = { type: 'failed', reason: 'no way', final: true, costUsd: null } as const;
+    const world = new World(five, { agent: () => [[5, fails]] });
+    world.runFor(100);
+    const task = submitted(world, world.submit('alpha'));
+    untilPhase(world, task, 'failed');
+    world.cut(['gamma'], others(world, 'gamma', 'alpha'));
+    const fromAlpha = world.cut(['gamma'], ['alpha']);
+    world.runFor(120_000);
+    const resolution = { state: 'dismissed', at: wallMs(5_000), by: 'gamma' } as const;
+    world.command('gamma', { type: 'resolve', task, resolution });
+    world.runFor(120_000);
+    world.heal(fromAlpha);
+    world.runFor(120_000);
+    for (const name of names) expect(world.task(name, task)?.resolution, name).toEqual(resolution);
+  });
+
   it('survives, as a dismissal, a crash right after the command', () => {
     const fails = { type: 'failed', reason: 'no way', final: true, costUsd: null } as const;
     const world = new World([{ name: 'alpha' }], { agent: () => [[5, fails]] });
@@ -209,7 +225,8 @@ it('every peer knows which issues wait, and how many wait for a slot while the w
   const waitsWith = (maxOpen: number) => {
     world.command('alpha', { type: 'watch', watch: { ...watch, maxOpen } });
     world.command('alpha', { type: 'polls', keys: [watchKeyOf(watch)] });
-    world.command('alpha', { type: 'pulls', pulls: [encodeQueue(watchKeyOf(watch), lists, wallMs(1_000))] });
+    const report = { repository: watchKeyOf(watch), waiting: toExcerpts(lists), at: wallMs(1_000) };
+    world.command('alpha', { type: 'report', report: { type: 'waiting-issues', ...report } });
     world.runFor(10_000);
     return names.map((name) => {
       const { queues, waitingIssues } = waitingIssuesJson(world.view(name) ?? expect.unreachable(), 2_000);
@@ -218,4 +235,41 @@ it('every peer knows which issues wait, and how many wait for a slot while the w
   };
   expect(waitsWith(2)).toEqual(names.map(() => [3, [2]]));
   expect(waitsWith(0)).toEqual(names.map(() => [undefined, [2]]));
+});
+
+it('every peer knows how far the parts of an issue have got, and remembers their end over a restart', () => {
+  const fails = { type: 'failed', reason: 'no way', final: true, costUsd: null } as const;
+  const world = new World(five, { agent: () => [[5, fails]] });
+  world.runFor(100);
+  const repository = { type: 'github', owner: 'acme', name: 'tools' } as const;
+  const source = {
+    type: 'issue',
+    number: 7,
+    url: 'https://github.com/acme/tools/issues/7',
+    author: 'anna',
+    labels: [],
+  } satisfies TaskSource;
+  const task = submitted(world, world.submit('alpha', { repository, source, order: 'approve' }));
+  world.reply(world.command('alpha', { type: 'cancel', task, reason: 'recorded' }));
+  const parts = [{ issue: 8, state: 'started' } as const];
+  const tell = (state: PartsStatus['state'], at: number): void => {
+    const status = { repository: watchKeyOf(repository), parent: 7, state, parts, at: wallMs(at) };
+    world.command('beta', { type: 'report', report: { type: 'parts', ...status } });
+    world.runFor(10_000);
+  };
+  world.kill('gamma');
+  tell('stopped', 2_000);
+  tell('running', 1_000);
+  world.start('gamma');
+  world.runFor(10_000);
+  for (const name of names)
+    expect(world.task(name, task)).toMatchObject({ parts: { state: 'stopped', parts }, pull: null, resolution: null });
+
+  tell('closed', 3_000);
+  for (const name of names) world.kill(name);
+  world.start('gamma');
+  expect(world.task('gamma', task)).toMatchObject({
+    parts: { state: 'closed' },
+    resolution: { state: 'closed', at: 3_000 },
+  });
 });

@@ -11,7 +11,10 @@ const labels = ['peer', 'peer:plan'];
 
 export function readWaitingIssues(mesh: Mesh, watch: Watch) {
   const watches = () => [{ key: watchKeyOf(watch), watch, poller: { peer: alpha, name: 'alpha' }, isOurs: false }];
-  return waitingIssuesJson({ watches, pulls: () => mesh.view().pulls() }, Date.now()).waitingIssues?.[0] ?? null;
+  return (
+    waitingIssuesJson({ watches, waitingIssues: (key) => mesh.view().waitingIssues(key) }, Date.now())
+      .waitingIssues?.[0] ?? null
+  );
 }
 
 /** Call it once the week is quiet. `meshes` are the sides that cannot reach each other, or else the one mesh. */

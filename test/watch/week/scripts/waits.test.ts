@@ -51,7 +51,9 @@ const keepsWaitsToItself: Tampering = {
   service: ({ sendCommand }) => ({
     sendCommand: (command: Command) =>
       sendCommand(
-        command.type === 'pulls' ? { ...command, pulls: command.pulls.filter(({ waiting }) => !waiting) } : command,
+        command.type === 'report' && command.report.type === 'waiting-issues'
+          ? { ...command, report: { ...command.report, waiting: {} } }
+          : command,
       ),
   }),
 };
