@@ -335,6 +335,57 @@ const versionBlind: Rule = ({ path, code }) => {
   return uses.flatMap(([what, isUsed]) => (isUsed ? what : []));
 };
 
+/** Only `src/protocol/stored/` reads and writes these. A schema elsewhere may declare their fields. */
+const storedEncodings: readonly (readonly [what: string, pattern: RegExp])[] = [
+  [
+    'a text in the history',
+    /\bevent(?::| [=!]==) 'plan'|'tests-fail'|'test-error'|\b(?:detailsOf|planLength(?:Of)?)\b(?!: z\.)/,
+  ],
+  [
+    'packed checks',
+    /\b(?:packCheck|unpackChecks|PackedChecks)\b|\b(?:CheckResults|CheckReasons|Proofs|ProofObstacles|OldTestResults)\[(?!number)|\b(?:Proofs|ProofObstacles|OldTestResults)\.indexOf/,
+  ],
+  [
+    'a short name of a result',
+    /\b(?:sameTests|inRelease|emptyDb|noProof)\b|\bresult\??\.(?:awaits|removed|untested|blocked|conflicts|built|skips)\b/,
+  ],
+  ['the sentence of an end', /[=!]== (?:planQuestion|reasonFor\()|\b(?:planQuestion|reasonFor\(.*\)) [=!]==/],
+  [
+    'the nesting under requires',
+    /\brequires\??\.(?:specialist|conversation)\b|\.\.\.[\w.]*requires, (?:specialist|conversation)\b|\b(?:specialist|conversation)\b.*\} = [\w.]*requires\b/,
+  ],
+  ['a repository of the owner _', /['"`]_\//],
+];
+const endsSource = sourceOf('', readFileSync(`${root}src/protocol/stored/ends.ts`, 'utf8'));
+const endSentences = endsSource.code.match(/'\w+ [\w ]+\??'/g) ?? [];
+
+const namesNoStoredForm: Rule = ({ path, code }) =>
+  isUnder(path, ['src/protocol/stored'])
+    ? []
+    : [
+        ...storedEncodings.filter(([, pattern]) => pattern.test(code)).map(([what]) => `names ${what}`),
+        ...endSentences.filter((sentence) => code.includes(sentence)).map((sentence) => `names the end ${sentence}`),
+      ];
+
+const ruleFolders = ['src/election', 'src/peer/core', 'src/watch', 'src/daemon/requests', 'src/view/concerns'];
+/** These files pass details on to a text, or choose which events a long history keeps. */
+const showingFiles = [
+  ...['concern-text', 'head', 'kept-removals'].map((name) => `src/view/concerns/${name}.ts`),
+  'src/watch/report/head-text.ts',
+  'src/peer/core/tasks/trim-history.ts',
+];
+
+/** A PC may miss a result's details and any event of a history, and would then decide differently from the others. */
+const decidesOnSharedFacts: Rule = ({ path, code }) =>
+  !isUnder(path, ruleFolders) || showingFiles.includes(path)
+    ? []
+    : [
+        ...(/\b(?:shownResultOf|findResultDetails|result\??\.details)\b/.test(code)
+          ? ["reads a result's details"]
+          : []),
+        ...(/\b(?:story|history)\b.*\bevent [=!]== '/.test(code) ? ['reads an event outside DecidingEvents'] : []),
+      ];
+
 /** Their code decides a verdict, a merge, the start of a task, or which files are published. */
 const evidenceFolders = ['project', 'ecosystems', 'git', 'forge', 'watch', 'agents'].map((name) => `src/${name}`);
 /** By its name, a cap such as `maxListedFiles` only shortens a list that is shown, or bounds a cache. */
@@ -393,6 +444,8 @@ const rules = {
   supervised,
   walksNoLinks,
   versionBlind,
+  namesNoStoredForm,
+  decidesOnSharedFacts,
 } satisfies Record<string, Rule>;
 
 const violations = (rule: Rule, sources: readonly Source[]): readonly string[] =>
@@ -412,6 +465,14 @@ describe('the source', () => {
 
   it("compares the mesh's versions only to update, and to warn", () => {
     expect(violations(rules.versionBlind, sources)).toEqual([]);
+  });
+
+  it('names the stored encodings only in src/protocol/stored', () => {
+    expect(violations(rules.namesNoStoredForm, sources)).toEqual([]);
+  });
+
+  it('decides on the short result, and on no unlisted event of a history', () => {
+    expect(violations(rules.decidesOnSharedFacts, sources)).toEqual([]);
   });
 
   it('cuts no evidence, and has no exception that it does not need', () => {
@@ -603,6 +664,15 @@ describe('the rules', () => {
     ['cutsNoEvidence', 'src/forge/a.ts', "client.get(schema, '/reviews', { per_page: 100 });"],
     ['cutsNoEvidence', 'src/ecosystems/a.ts', "const text = (await readRegularFile(path, 1024)) ?? '';"],
     ['cutsNoEvidence', 'src/git/a.ts', 'if (paths.length > maxPaths) return [];'],
+    ['namesNoStoredForm', 'src/view/a.ts', "story.filter(({ event }) => event === 'plan');"],
+    ['namesNoStoredForm', 'src/view/a.ts', 'const proof = Proofs[result.proof];'],
+    ['namesNoStoredForm', 'src/agents/a.ts', 'const result = { ...place, sameTests: true };'],
+    ['namesNoStoredForm', 'src/watch/a.ts', "const isWithdrawn = reason === 'its request was deleted';"],
+    ['namesNoStoredForm', 'src/watch/a.ts', 'const isPlan = question === planQuestion;'],
+    ['namesNoStoredForm', 'src/watch/a.ts', 'const { outline } = body.requires.conversation;'],
+    ['namesNoStoredForm', 'src/protocol/a.ts', "const repository = '_/queue';"],
+    ['decidesOnSharedFacts', 'src/watch/a.ts', 'const isHeld = result?.details?.lintSettings !== undefined;'],
+    ['decidesOnSharedFacts', 'src/watch/a.ts', "history.some(({ event }) => event === 'stalled');"],
     ['exportsByName', 'src/cli/a.ts', 'export default 1;'],
     ['exportsByName', 'src/cli/a.ts', "export * from './b.ts';"],
   ])('%s reports %s with %s', (rule, path, text) => {
@@ -629,6 +699,14 @@ describe('the rules', () => {
     ['versionBlind', 'src/cli/a.ts', "const version = advert?.version ?? '';\nlisten('0.0.0.0');"],
     ['cutsNoEvidence', 'src/git/a.ts', 'if (paths.length > maxPaths) throw new Error(commit.slice(0, 7));'],
     ['cutsNoEvidence', 'src/git/a.ts', 'show(paths.slice(0, maxListedPaths));'],
+    ['namesNoStoredForm', 'src/protocol/stored/a.ts', 'const proof = Proofs[result.proof];'],
+    [
+      'namesNoStoredForm',
+      'src/watch/a.ts',
+      "cancel(reasonFor('withdrawal'), conversationOf(body), requires.specialties);",
+    ],
+    ['decidesOnSharedFacts', 'src/watch/a.ts', 'history.some(({ event }) => event === DecidingEvents.priority);'],
+    ['decidesOnSharedFacts', 'src/view/report/a.ts', 'show(shownResultOf(task));'],
     ['supervised', 'src/cli/a.ts', 'const add = (): void => void list.push(1);'],
     ['timeless', 'test/a.test.ts', 'expect(until).toBeLessThan(Date.now() + 1);'],
   ])('%s accepts %s with %s', (rule, path, text) => {

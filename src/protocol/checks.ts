@@ -1,3 +1,5 @@
+import type { CheckRow } from './result-details.ts';
+
 /**
  * How a check ended. Messages hold a position in this list, so only append to it.
  *
@@ -82,41 +84,10 @@ export const needsApproval = (oldTests: OldTestResult | undefined): oldTests is 
 
 /** How much of a commit's id a result has room for. */
 export const baseDigits = 12;
-export const maxPackedChecks = 16;
 export const maxCommandLength = 60;
-
-/**
- * The checks of a result, each as its command, its result and its reason. The form is compact, because every
- * tombstone and claim holds it.
- */
-export type PackedChecks = [command: string, result: number, reason?: number | undefined][];
-
-/** A reason that only a later version knows has no position, and is left out. */
-export function packCheck(command: string, result: CheckResult, reason?: string): PackedChecks[number] {
-  const resultIndex = CheckResults.indexOf(result);
-  const reasonIndex = (CheckReasons as readonly (string | undefined)[]).indexOf(reason);
-  return reasonIndex < 0 ? [command, resultIndex] : [command, resultIndex, reasonIndex];
-}
-
-export const maxTestNameLength = 100;
-
-/** One row of a result: the project's tests, another of its commands, or a job of its CI. */
-export interface CheckRow {
-  /** The command, or the name of the job. */
-  readonly command: string;
-  /** The steps of the job that the result is about. Absent if `command` ends with them (`isNamedWithStep`). */
-  readonly step?: string;
-  /** One of `CheckResults`, or `newer`. */
-  readonly result: string;
-  /** One of `CheckReasons`, or `newer`. A pass has one if it leaves steps to CI, or skips the change's tests. */
-  readonly reason: string | null;
-  /** The program for lack of which it has not run, if that is known. Only the details of a result have it. */
-  readonly missingProgram?: string;
-  /** How many tests have passed, if the output says so. */
-  readonly tests?: number;
-  /** How many tests were skipped, if any. */
-  readonly skipped?: number;
-}
+/** The names of old failures together fit into the 2,000 characters of one event. */
+export const maxOldFailureNames = 10;
+export const maxOldFailureNameLength = 190;
 
 /**
  * Whether a job's `command` has the form `job: step`, which programs written for 0.8.0 expect for these results. A job
@@ -127,23 +98,6 @@ export const isNamedWithStep = ({ result, reason }: Pick<CheckRow, 'result' | 'r
 
 export const isRowOf = (row: CheckRow, name: string): boolean =>
   row.command === name || (isNamedWithStep(row) && row.command.startsWith(`${name}: `));
-
-const unpackCheck = ([command, result, reason]: PackedChecks[number]): CheckRow => ({
-  command,
-  result: CheckResults[result] ?? 'newer',
-  reason: reason === undefined ? null : (CheckReasons[reason] ?? 'newer'),
-});
-
-export const unpackChecks = (result: {
-  readonly checks?: PackedChecks | undefined;
-  readonly testCounts?: readonly number[] | undefined;
-  readonly skips?: readonly number[] | undefined;
-}): CheckRow[] =>
-  (result.checks ?? []).map((packed, index) => {
-    const tests = result.testCounts?.[index] ?? 0;
-    const skipped = result.skips?.[index] ?? 0;
-    return { ...unpackCheck(packed), ...(tests > 0 && { tests }), ...(skipped > 0 && { skipped }) };
-  });
 
 /** The workflow that a repository writes for the mesh. It replaces those of its CI. */
 export const checksFile = '.peer/checks.yml';

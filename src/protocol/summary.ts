@@ -10,7 +10,7 @@ import { generationIdSchema, type PeerId, peerIdSchema, taskIdSchema, wallMsSche
 import { Limits } from './values/limits.ts';
 import { costSchema, nameSchema } from './values/schemas.ts';
 
-/** One event in a task's history. For display only, never used for decisions. */
+/** One event in a task's history. Most are only shown: `deciding-events.ts` names the others. */
 export const historyEventSchema = extensible({
   at: wallMsSchema,
   by: peerIdSchema,
@@ -22,9 +22,8 @@ export const historyEventSchema = extensible({
   /** See `discarded-costs.ts`. */
   costUsd: costSchema.optional(),
   agent: nameSchema.optional(),
-  /** The attempt that a part of `result-details.ts` belongs to. */
+  /** The attempt that a part of the details belongs to. See `stored/texts.ts`, also for `tests`. */
   detailsOf: z.int().positive().optional(),
-  /** The counts of `old-failures.ts`. */
   tests: extensible({
     passed: z.int().nonnegative().nullable(),
     failed: z.int().nonnegative().nullable(),
@@ -32,6 +31,11 @@ export const historyEventSchema = extensible({
   }).optional(),
 });
 export type TaskHistoryEvent = z.infer<typeof historyEventSchema>;
+
+export interface TaskHistory {
+  readonly state: TaskState;
+  readonly story: readonly TaskHistoryEvent[];
+}
 
 /** A peer's bid or decline, as an entry in the leader's ranking of bids. */
 export const rankedAnswerSchema = z.object({ peer: peerIdSchema, answer: bidAnswerSchema });

@@ -1,4 +1,4 @@
-import { decodeEnd, type TaskEnd } from '../protocol/task-end.ts';
+import { decodeEnd, type TaskEnd } from '../protocol/stored/ends.ts';
 import type { TaskId } from '../protocol/values/ids.ts';
 import type { TaskJson } from './task-json.ts';
 

@@ -3,7 +3,7 @@ import { withVerdict } from '../../src/agents/testing/with-verdict.ts';
 import { listUnjudged } from '../../src/project/judge/retest.ts';
 import { createVerdict, verdictSchema } from '../../src/project/judge/verdict.ts';
 import { CheckReasons } from '../../src/protocol/checks.ts';
-import { resultSchema } from '../../src/protocol/state.ts';
+import { resultSchema } from '../../src/protocol/stored/result.ts';
 import { testProblemText } from '../../src/view/text/checks/test-problem-text.ts';
 
 const withCause = (code: string) =>

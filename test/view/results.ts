@@ -5,9 +5,8 @@ import { withVerdict } from '../../src/agents/testing/with-verdict.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
 import { createVerdict, toVerifiedFlag, type Verdict } from '../../src/project/judge/verdict.ts';
 import { CheckResults, OldTestResults, Proofs } from '../../src/protocol/checks.ts';
-import { splitPlan } from '../../src/protocol/conversation/plan.ts';
-import { splitResultDetails } from '../../src/protocol/result-details.ts';
 import { assign, endAttempt, initialState, type TaskResult } from '../../src/protocol/state.ts';
+import { toTextEvents } from '../../src/protocol/stored/texts.ts';
 import { wallMs } from '../../src/protocol/values/ids.ts';
 import type { PullJson, TaskJson } from '../../src/view/task-json.ts';
 import { checkResultText, proofText } from '../../src/view/text/checks/check-text.ts';
@@ -47,8 +46,8 @@ export function finishedWith(verdict: Verdict, circumstances: Circumstances = {}
   );
   const story = [
     { ...origin, at: startedAt, event: 'assigned', detail: 'attempt 1 to beta' },
-    ...splitPlan(summary, origin),
-    ...(done.resultDetails ? splitResultDetails(done.resultDetails, origin) : []),
+    ...toTextEvents({ text: summary }, origin),
+    ...(done.resultDetails ? toTextEvents({ resultDetails: done.resultDetails }, origin) : []),
   ];
   const task = taskJson(makeView(title, { state, story }, {}, startedAt));
   const polled = { ...pullRequest, checks: null, review: null, ...circumstances.pull };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { storedReasons } from '../../src/protocol/task-end.ts';
+import { reasonFor } from '../../src/protocol/stored/ends.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { piecesOfWork, type Work } from '../../src/view/work.ts';
 import { commit, failed, followUp, pushed, step } from './steps.ts';
@@ -65,12 +65,12 @@ describe('one piece of work', () => {
   });
 
   it('has no failure if the end of its pull request has stopped a follow-up, also after a reopening', () => {
-    const stopped = followUp('review:8', 2, { ...failed, reason: storedReasons['pull-ended'] });
+    const stopped = followUp('review:8', 2, { ...failed, reason: reasonFor('pull-ended') });
     expect(stateOf(step('issue', 1, pushed(1, true)), stopped)).toBe('in-review, review, issue');
   });
 
   it("needs nobody if the end of somebody else's pull request has stopped its only follow-up", () => {
-    const stopped = followUp('review:8', 2, { ...failed, reason: storedReasons['pull-ended'] });
+    const stopped = followUp('review:8', 2, { ...failed, reason: reasonFor('pull-ended') });
     expect(workOf(stopped)).toMatchObject({ status: 'cancelled', waitsFor: null });
   });
 

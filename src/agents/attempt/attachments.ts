@@ -5,10 +5,10 @@ import { secrets } from '../../base/secrets/secrets.ts';
 import type { Forge } from '../../forge/forge.ts';
 import { findFileName, findFileUrls, replaceFileUrls } from '../../forge/text/attached-files.ts';
 import { findImageIds, replaceImagePlaceholders } from '../../forge/text/images.ts';
-import { conversationOf } from '../../protocol/conversation/conversation.ts';
 import { PassageIds, passagesOf } from '../../protocol/conversation/passages.ts';
 import { isQuestion, repliesOf } from '../../protocol/conversation/replies.ts';
 import type { Task } from '../../protocol/record.ts';
+import { conversationOf } from '../../protocol/stored/requires.ts';
 import { digestOf } from '../../protocol/values/attempt/passage-version.ts';
 
 /** Of a text's images, this many are downloaded from its start, and as many from its end. The same goes for other files. */

@@ -1,7 +1,7 @@
 import { inlineCode } from '../../base/lines.ts';
 import type { Job } from '../../protocol/agent.ts';
-import { conversationOf } from '../../protocol/conversation/conversation.ts';
 import type { Task } from '../../protocol/record.ts';
+import { conversationOf } from '../../protocol/stored/requires.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { formatPaths, formatRules, type PromptContext, splitRules } from './rules.ts';

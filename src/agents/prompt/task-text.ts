@@ -4,12 +4,13 @@
  */
 import { inlineCode } from '../../base/lines.ts';
 import { replyFormatPrompt, replyInstructionFor } from '../../forge/text/replies.ts';
-import { conversationOf, type Reply } from '../../protocol/conversation/conversation.ts';
+import type { Reply } from '../../protocol/conversation/conversation.ts';
 import { joinPassages, type Passage, PassageIds, passagesOf } from '../../protocol/conversation/passages.ts';
 import { findRepliedText, questionIdOf, repliesOf } from '../../protocol/conversation/replies.ts';
 import type { Task } from '../../protocol/record.ts';
+import { isPlanQuestion } from '../../protocol/stored/ends.ts';
+import { conversationOf } from '../../protocol/stored/requires.ts';
 import type { TaskSource } from '../../protocol/task/source.ts';
-import { planQuestion } from '../../protocol/task-end.ts';
 import { type Note, parseCommentKey } from '../../protocol/values/attempt/notes.ts';
 import { digestOf, type PassageVersion } from '../../protocol/values/attempt/passage-version.ts';
 import { formatForgeText, formatMaintainerText } from './forge-text.ts';
@@ -155,7 +156,7 @@ const formatComment = ({ by, access, text }: Reply & { readonly text: string }, 
     ? formatForgeText(`It is from ${by}.`, [{ access, text }], taskId)
     : formatMaintainerText(`It is from ${by}.`, text, taskId);
 
-const isAboutPlan = ({ repliesTo, question }: Reply): boolean => repliesTo === 'plan' || question === planQuestion;
+const isAboutPlan = ({ repliesTo, question }: Reply): boolean => repliesTo === 'plan' || isPlanQuestion(question);
 
 /** Formats the notes that users sent after the task started. Returns an empty string if there are none. */
 export function formatNotes({ id }: Pick<Task, 'id'>, notes: readonly Note[]): string {

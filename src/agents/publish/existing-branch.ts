@@ -5,6 +5,7 @@ import { isAncestor } from '../../git/git-queries.ts';
 import type { Mirror } from '../../git/remote/mirror.ts';
 import { listUnjudged } from '../../project/judge/retest.ts';
 import { createVerdict, holdCauseOfVerdict, toVerifiedFlag } from '../../project/judge/verdict.ts';
+import { packFacts } from '../../protocol/stored/result.ts';
 import type { ExistingBranch } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { failedResult, unchangedResult } from '../attempt-result.ts';
@@ -158,7 +159,7 @@ export class ExistingBranchPublisher implements Publisher {
       branch,
       commit,
       pullRequest: pull && { ...pull, state: 'open' as const },
-      ...(hasSameTests(description) && { sameTests: true as const }),
+      ...(hasSameTests(description) && packFacts({ hasSameTests: true })),
       ...(verified !== null && { verified }),
     };
     if (pull !== null) await replyOnPull(this.#deps, { ...this.#target, pull }, { commit, description, hasVerdict });

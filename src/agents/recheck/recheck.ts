@@ -8,6 +8,7 @@ import { isWeakerThan, toRecheckReport } from '../../project/judge/retest.ts';
 import { toVerifiedFlag, type Verdict } from '../../project/judge/verdict.ts';
 import type { AgentReport, Job } from '../../protocol/agent.ts';
 import type { Task } from '../../protocol/record.ts';
+import { packFacts } from '../../protocol/stored/result.ts';
 import { resultBranchOf, startBranchOf } from '../../protocol/task/branch-names.ts';
 import { createWorkMoved } from '../../protocol/task/findings.ts';
 import { existingBranchOf } from '../../protocol/task/source.ts';
@@ -90,7 +91,7 @@ function toResultPlace(task: Task, commit: CommitId) {
 /** A forge may take minutes to show a conflict, so the poller learns of it from this result. */
 const toConflictResult = (task: Task, commit: CommitId, verdict: Verdict): AttemptResult => ({
   type: 'done',
-  result: { ...toResultPlace(task, commit), conflicts: true },
+  result: { ...toResultPlace(task, commit), ...packFacts({ hasConflict: true }) },
   costUsd: null,
   summary: describeVerdict(verdict),
 });

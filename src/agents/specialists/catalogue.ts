@@ -5,6 +5,7 @@ import {
   type SettingsDocument,
 } from '../../protocol/mesh/shared-settings.ts';
 import type { Task } from '../../protocol/record.ts';
+import { embedSpecialist, specialistOf } from '../../protocol/stored/requires.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { chooseModel, isSmallModel, type ModelSelectionOptions } from './model.ts';
@@ -76,7 +77,8 @@ export function chooseSpecialist(
   const { specialties } = requires;
   const wanted = specialties.filter((name) => !isDeviceSpecialty(name));
   // Of the user's specialists with one name, the last wins.
-  const copies = [...borrowSpecialists(requires, otherPcs), ...parseCopy(requires.specialist, 'sent with the task')];
+  const sent = parseCopy(specialistOf(task.body), 'sent with the task');
+  const copies = [...borrowSpecialists(requires, otherPcs), ...sent];
   const localSpecialists = { ...noSpecialists, specialists: [...copies, ...catalogue.specialists] };
   const allSpecialists = mergeSpecialistResults(localSpecialists, repositorySpecialists);
   const specialist = findSpecialist(specialties, allSpecialists.specialists);
@@ -143,9 +145,9 @@ export async function embedUserSpecialist(
   const file = toPortableFile(specialist);
   const isNamed = listNamedSpecialties(requires).includes(name);
   const wanted = isNamed && model !== null && !isSmallModel(model) && { model };
-  if (Buffer.byteLength(file) <= Limits.specialist) return { ...requires, specialist: { name, file, ...wanted } };
+  if (Buffer.byteLength(file) <= Limits.specialist) return embedSpecialist(requires, { name, file, ...wanted });
   // The other PCs have a named specialist among this PC's shared settings.
-  if (isNamed) return { ...requires, specialist: { name, file: '', ...wanted } };
+  if (isNamed) return embedSpecialist(requires, { name, file: '', ...wanted });
   warn(`${path} is larger than ${Limits.specialist / 1_024} KiB, so only PCs that have this file use it`);
   return requires;
 }

@@ -22,7 +22,8 @@ import {
 } from '../../project/judge/verdict.ts';
 import { formatWithFolder } from '../../project/pipeline.ts';
 import type { TestProblem } from '../../protocol/causes.ts';
-import { type CheckRow, isNamedWithStep } from '../../protocol/checks.ts';
+import { isNamedWithStep } from '../../protocol/checks.ts';
+import type { CheckRow } from '../../protocol/result-details.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import { addsNoFailure, skipsOwnTests } from '../../protocol/watching/merging.ts';
 import { describeObjections, describeRemovedTests, type ResultFindings } from '../../view/concerns/concern-text.ts';

@@ -1,6 +1,6 @@
 import { formatDateTime, formatLocalTime, sanitizeLine } from '../../base/console-text.ts';
 import { workMissingEvent } from '../../protocol/checkpoint.ts';
-import { noteOverruledEvent } from '../../protocol/task/overruled.ts';
+import { DecidingEvents } from '../../protocol/deciding-events.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
 import {
@@ -56,7 +56,7 @@ const schedulingLabels = ['why', 'saved', 'submitted', 'started', 'priority', 's
 const eventsOfNote = [
   'note',
   eventWord('note-late'),
-  eventWord(noteOverruledEvent),
+  eventWord(DecidingEvents.noteOverruled),
   eventWord('lapsed'),
   workMissingEvent,
 ];

@@ -12,6 +12,7 @@ import { parseReference } from '../../base/user-input/reference.ts';
 import { forgeAddress, formatOtherForgeHint, withServer } from '../../forge/http/address.ts';
 import { isSameRepository, slugOf } from '../../forge/names.ts';
 import { ControlError } from '../../peer/control/errors.ts';
+import { DecidingEvents } from '../../protocol/deciding-events.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { describeOffForge, type Repository } from '../../protocol/task/repository.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
@@ -186,7 +187,9 @@ export async function buildCheckedDraft(
 }
 
 const changedPriorityOf = (task: TaskJson | null): Priority | undefined =>
-  task?.history.some(({ event }) => event === 'priority') && task.priority !== 'newer' ? task.priority : undefined;
+  task?.history.some(({ event }) => event === DecidingEvents.priority) && task.priority !== 'newer'
+    ? task.priority
+    : undefined;
 
 /**
  * Whether the error says that the repository, branch or folder does not exist. The control API reports that case with
@@ -275,7 +278,7 @@ export async function buildDraft(
   const needsPlan = flags.plan || hasPlanLabel(labels, defaultLabel);
   // The schemas in these two modules are slow to load, and most prompts need neither.
   const sources = needsPlan ? await import('../../protocol/task/source.ts') : null;
-  const conversations = conversation && (await import('../../protocol/conversation/conversation.ts'));
+  const conversations = conversation && (await import('../../protocol/stored/requires.ts'));
   const draft: Draft = {
     ...withServer(content, env),
     ...(sources && { source: sources.withPlan(content.source, 'wanted') }),

@@ -31,14 +31,9 @@ export class KnownPulls {
   /** A missing or damaged file only costs those requests. */
   static async open(path: string, listCurrent: () => readonly PullRequestStatus[]): Promise<KnownPulls> {
     const restored = await tryReadFile(path)
-      .then((text) =>
-        z
-          .array(pullStatusSchema)
-          .parse(JSON.parse(text ?? '[]'))
-          .filter(isRealPull),
-      )
+      .then((text) => z.array(pullStatusSchema).parse(JSON.parse(text ?? '[]')))
       .catch(() => []);
-    return new KnownPulls(path, listCurrent, restored);
+    return new KnownPulls(path, listCurrent, restored.filter(isRealPull));
   }
 
   list(): readonly PullRequestStatus[] {

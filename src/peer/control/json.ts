@@ -1,15 +1,15 @@
 /** Converts tasks to the JSON of the API. */
 
-import { findPlan, findSummary, isAttachedText } from '../../protocol/conversation/plan.ts';
 import { isReplyToWork } from '../../protocol/conversation/replies.ts';
 import type { Decline } from '../../protocol/coordination/bids.ts';
 import { type AttemptRecord, activePhase, type Outcome, priorityOf, terminalPhaseOf } from '../../protocol/state.ts';
+import { questionOf } from '../../protocol/stored/ends.ts';
+import { findPlan, findSummary, isAttachedText } from '../../protocol/stored/texts.ts';
 import type { RankedAnswer, TaskHistoryEvent } from '../../protocol/summary.ts';
 import { discardedUsdOf, listDiscardedCosts } from '../../protocol/task/discarded-costs.ts';
 import { withInterruptions } from '../../protocol/task/interruptions.ts';
 import { formatRepository } from '../../protocol/task/repository.ts';
 import { authorRunOf, existingBranchOf, isRetest, type TaskSource } from '../../protocol/task/source.ts';
-import { questionOf } from '../../protocol/task-end.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { type AttemptDetails, pickAttemptDetails } from '../../protocol/values/attempt/attempt-details.ts';
 import type { Note } from '../../protocol/values/attempt/notes.ts';

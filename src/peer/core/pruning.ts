@@ -16,8 +16,6 @@ import type { CatalogueEntry } from './tasks/catalogue.ts';
 import { mayHaveSavedWork, shouldKeepWork } from './tasks/saved-work.ts';
 import { findKeptSessions } from './tasks/sessions.ts';
 import { findSurplusTasks } from './tasks/surplus.ts';
-import type { IssueReports } from './watches/issue-reports.ts';
-import type { PullRequestCache } from './watches/pull-request-cache.ts';
 import type { Resolutions } from './watches/resolutions.ts';
 import type { Bidder } from './worker/bidder.ts';
 import type { Worker } from './worker/worker.ts';
@@ -48,8 +46,6 @@ const keptRechecksPerPull = 3;
 export class Pruning {
   readonly #deps: ElectorDeps;
   readonly #owners: TaskDataOwners;
-  readonly #pullRequests: PullRequestCache;
-  readonly #reports: IssueReports;
   /**
    * Maps each abandoned task to the time since which a majority of its electors has been online. If those electors
    * store the task, they will soon elect a leader.
@@ -58,11 +54,9 @@ export class Pruning {
   /** Ended tasks whose checkpoints were deleted because no retry or follow-up can use them any more. */
   readonly #tasksWithDeletedCheckpoints = new Set<TaskId>();
 
-  constructor(deps: ElectorDeps, owners: TaskDataOwners, pullRequests: PullRequestCache, reports: IssueReports) {
+  constructor(deps: ElectorDeps, owners: TaskDataOwners) {
     this.#deps = deps;
     this.#owners = owners;
-    this.#pullRequests = pullRequests;
-    this.#reports = reports;
   }
 
   /** Cleans up after ended tasks and prunes old tasks. Called every few seconds. */
@@ -99,8 +93,7 @@ export class Pruning {
       ({ id, entry, isSuperseded }) =>
         tasksWithSessions.has(entry) ||
         shouldKeepWork(id, catalogue, step, config.timing) ||
-        this.#reports.hasOpenParts(entry) ||
-        (!isSuperseded && this.#pullRequests.isUnderReview(entry, step)),
+        (!isSuperseded && this.#owners.resolutions.isFollowed(entry, step)),
     );
     for (const { entry } of surplus) this.#prune(entry, step);
   }

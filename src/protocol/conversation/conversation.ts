@@ -61,15 +61,3 @@ export const conversationSchema = z.object({
   lastFailure: z.string().max(Limits.reason).optional(),
 });
 export type Conversation = Readonly<z.infer<typeof conversationSchema>>;
-
-interface HasConversation {
-  readonly requires: { readonly conversation?: Conversation | undefined };
-}
-
-/** It is empty if an older peer has made the task. */
-export const conversationOf = ({ requires }: HasConversation): Conversation => requires.conversation ?? {};
-
-export const withConversation = <T extends HasConversation>(draft: T, changes: Conversation): T => ({
-  ...draft,
-  requires: { ...draft.requires, conversation: { ...conversationOf(draft), ...changes } },
-});

@@ -1,8 +1,9 @@
 /** Splits a task's texts into the passages of its conversation, and joins them again. */
 
+import { conversationOf, withConversation } from '../stored/requires.ts';
 import type { Draft } from '../task/draft.ts';
 import { digestOf } from '../values/attempt/passage-version.ts';
-import { conversationOf, type OutlineEntry, withConversation } from './conversation.ts';
+import type { OutlineEntry } from './conversation.ts';
 
 export type Passage = Readonly<Omit<OutlineEntry, 'length'> & { text: string }>;
 

@@ -1,10 +1,11 @@
 /** A reply is stored twice: whole in the task's conversation, and as an excerpt in `answers`. */
 
+import { conversationOf, withConversation } from '../stored/requires.ts';
 import type { Draft } from '../task/draft.ts';
 import { type Note, versionOfNote } from '../values/attempt/notes.ts';
 import { digestOf, type PassageVersion } from '../values/attempt/passage-version.ts';
 import { Limits } from '../values/limits.ts';
-import { conversationOf, type Reply, withConversation } from './conversation.ts';
+import type { Reply } from './conversation.ts';
 import { byteLengthOf, cutLongest, cutMiddle, excerptOf } from './excerpt.ts';
 
 type Answer = NonNullable<Draft['answers']>[number];

@@ -3,13 +3,13 @@
  * as any other does. No PC works on it: the poller writes it into the record on the forge, and ends it.
  */
 
-import { withConversation } from '../conversation/conversation.ts';
 import { excerptOf } from '../conversation/excerpt.ts';
 import { repliesOf, toReply, wholeAnswersOf, withReply } from '../conversation/replies.ts';
 import type { TaskState } from '../state.ts';
+import { endOf, isPlanQuestion, planQuestion } from '../stored/ends.ts';
+import { withConversation } from '../stored/requires.ts';
 import type { Draft } from '../task/draft.ts';
 import { buildsOnEarlierWork, withPlan } from '../task/source.ts';
-import { endOf, planQuestion } from '../task-end.ts';
 import { Limits } from '../values/limits.ts';
 import { findWatchOf, type Watch } from '../watching/watch.ts';
 import { parseParts } from './sections.ts';
@@ -56,7 +56,7 @@ export function orderOf(draft: Draft, state: TaskState) {
   if (order === undefined || plan === undefined) return null;
   if (state.phase.name === 'cancelled' && endOf(state)?.type !== 'order-recorded' && order === 'approve') return null;
   const said = wholeAnswersOf(draft).flatMap(({ question, answer }) =>
-    question === '' || question === planQuestion ? (answer === plainApproval ? [] : answer) : `${question}\n${answer}`,
+    question === '' || isPlanQuestion(question) ? (answer === plainApproval ? [] : answer) : `${question}\n${answer}`,
   );
   return { order, plan, words: said.join('\n\n') };
 }

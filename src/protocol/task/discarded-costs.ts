@@ -2,12 +2,13 @@
  * When two histories of a task meet, the state of one is discarded, and its costs with it. Each worker then adds what
  * its own attempts have cost to the task's history, which every version merges and forwards.
  */
+import { DecidingEvents } from '../deciding-events.ts';
 import { activePhase, type TaskState } from '../state.ts';
-import type { TaskHistoryEvent } from '../summary.ts';
+import type { TaskHistory, TaskHistoryEvent } from '../summary.ts';
 import type { PeerId, WallMs } from '../values/ids.ts';
 import { addUsd, remainingUsd } from '../values/money.ts';
 
-export const isDiscardedAttempt = ({ event }: TaskHistoryEvent): boolean => event === 'discarded';
+export const isDiscardedAttempt = ({ event }: TaskHistoryEvent): boolean => event === DecidingEvents.discarded;
 
 export interface DiscardedCost {
   readonly worker: PeerId;
@@ -16,11 +17,6 @@ export interface DiscardedCost {
   readonly agent: string | null;
   /** The part of the attempt's cost that the task's state lacks. */
   readonly costUsd: number;
-}
-
-interface TaskHistory {
-  readonly state: TaskState;
-  readonly story: readonly TaskHistoryEvent[];
 }
 
 export function listDiscardedCosts({ state, story }: TaskHistory): readonly DiscardedCost[] {

@@ -2,21 +2,13 @@
  * If all PCs stop at once, no leader may be left to commit the end of an attempt. The attempt then lapses later, as if
  * its PC had crashed. So the stopping worker adds an event to the history.
  */
-import type { AttemptRecord, TaskState } from '../state.ts';
-import type { TaskHistoryEvent } from '../summary.ts';
+import type { AttemptRecord } from '../state.ts';
+import type { TaskHistory } from '../summary.ts';
 
 export const interruptedEvent = 'interrupted';
 
-interface TaskHistory {
-  readonly state: TaskState;
-  readonly story: readonly TaskHistoryEvent[];
-}
-
 /** Returns the attempts and the history for display: an attempt whose peer was stopped was not lost. */
-export function withInterruptions({
-  state,
-  story,
-}: TaskHistory): Pick<TaskState, 'attempts'> & Pick<TaskHistory, 'story'> {
+export function withInterruptions({ state, story }: TaskHistory) {
   const wasInterrupted = ({ number, worker, outcome }: AttemptRecord): boolean =>
     outcome?.type === 'lapsed' &&
     story.some(({ event, attempt, by }) => event === interruptedEvent && attempt === number && by === worker);

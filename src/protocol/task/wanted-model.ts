@@ -1,8 +1,9 @@
+import { specialistOf } from '../stored/requires.ts';
 import type { Draft } from './draft.ts';
 
 /** Returns the model that bids must consider: the task's own, or that of the specialist that a person has named. */
-export const wantedModelOf = ({ model, requires }: Pick<Draft, 'model' | 'requires'>): string | null =>
-  model ?? requires.specialist?.model ?? null;
+export const wantedModelOf = (draft: Pick<Draft, 'model' | 'requires'>): string | null =>
+  draft.model ?? specialistOf(draft)?.model ?? null;
 
 /** Returns the model that a handed-over conversation keeps with this agent. Null if the task asks for a model itself. */
 export const handoverModelOf = (

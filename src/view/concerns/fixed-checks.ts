@@ -1,5 +1,6 @@
 /** Whether a result that is not verified still shows that the checks which failed earlier have been fixed. */
-import { type CheckRow, isRowOf } from '../../protocol/checks.ts';
+import { isRowOf } from '../../protocol/checks.ts';
+import type { CheckRow } from '../../protocol/result-details.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { classifyResult, harmlessResults } from '../../protocol/watching/merging.ts';
 import type { TaskJson } from '../task-json.ts';

@@ -2,6 +2,7 @@
  * The steps that have left something open which the diff does not show. Each cancels the approvals before its end, and a
  * later approval settles it. So the poller and `peer merge` must use the same list.
  */
+import { DecidingEvents } from '../../protocol/deciding-events.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import type { TaskJson } from '../task-json.ts';
 import { isRequested } from '../work.ts';
@@ -33,7 +34,7 @@ export function listUnsettledSteps(allSteps: readonly TaskJson[]): readonly Unse
 }
 
 export const listLateNotes = ({ history }: TaskJson): readonly string[] =>
-  history.flatMap(({ event, detail }) => (event === 'note-late' ? detail : []));
+  history.flatMap(({ event, detail }) => (event === DecidingEvents.lateNote ? detail : []));
 
 /**
  * Returns when people have sent notes to the task. The history may lose an event, so it only adds to the stored notes:
@@ -41,5 +42,5 @@ export const listLateNotes = ({ history }: TaskJson): readonly string[] =>
  */
 export const listNoteTimes = ({ notes = [], history, attempts, createdAt }: TaskJson): readonly string[] => [
   ...notes.map(({ at }) => at ?? attempts.at(-1)?.endedAt ?? createdAt),
-  ...history.flatMap(({ event, at }) => (event === 'note' ? at : [])),
+  ...history.flatMap(({ event, at }) => (event === DecidingEvents.note ? at : [])),
 ];

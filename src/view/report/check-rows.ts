@@ -1,8 +1,7 @@
 import { pluralize } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
-import { type CheckRow, leftToCiResults, type OldTestResult } from '../../protocol/checks.ts';
-import type { NotableChanges } from '../../protocol/result-details.ts';
-import type { OldFailures } from '../../protocol/task/old-failures.ts';
+import { leftToCiResults, type OldTestResult } from '../../protocol/checks.ts';
+import type { CheckRow, NotableChanges, OldFailures } from '../../protocol/result-details.ts';
 import {
   checkReasonText,
   checkResultText,

@@ -1,9 +1,14 @@
-import { conversationOf, withConversation } from '../../protocol/conversation/conversation.ts';
 import { isPost, joinPassages, type Passage, passagesOf } from '../../protocol/conversation/passages.ts';
 import { withAnswer } from '../../protocol/conversation/replies.ts';
 import { toForgeNews } from '../../protocol/conversation/untrusted.ts';
+import { interruptionOf } from '../../protocol/stored/ends.ts';
+import {
+  conversationOf,
+  hasConversation,
+  replaceConversation,
+  withConversation,
+} from '../../protocol/stored/requires.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
-import { interruptionOf } from '../../protocol/task-end.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
 import { toWithdrawnRequest } from './deleted.ts';
 import { historyOf } from './history.ts';
@@ -13,7 +18,7 @@ import { issueNumberOf } from './read/reread.ts';
 export function joinWithHistory(draft: Draft, news: readonly Passage[], earlier: readonly KnownTask[]) {
   const [first] = earlier;
   // An older peer's follow-up has no outline, so it cannot tell which description was admitted.
-  const last = earlier.findLast(({ task }) => task.body.requires.conversation !== undefined) ?? first;
+  const last = earlier.findLast(({ task }) => hasConversation(task.body)) ?? first;
   const history = last === undefined ? [] : historyOf(last).filter(({ id }) => !news.some((one) => one.id === id));
   const { admittedAt, pulls, hasUnreadEdit, hasUnreadReply, unreadDigest } =
     last === undefined ? {} : conversationOf(last.task.body);
@@ -27,7 +32,7 @@ export function joinWithHistory(draft: Draft, news: readonly Passage[], earlier:
     replies: [],
   };
   return {
-    draft: { ...draft, answers: undefined, requires: { ...draft.requires, conversation } },
+    draft: replaceConversation({ ...draft, answers: undefined }, conversation),
     known: [...history, ...news],
   };
 }

@@ -6,7 +6,7 @@
 import type { Issue } from '../../forge/tracker.ts';
 import type { Part } from '../../protocol/parts/sections.ts';
 import type { PartState } from '../../protocol/parts/status.ts';
-import { storedReasons } from '../../protocol/task-end.ts';
+import { reasonFor } from '../../protocol/stored/ends.ts';
 import type { CommitId, TaskId } from '../../protocol/values/ids.ts';
 import { endTypeOf } from '../../view/end-type.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -203,7 +203,7 @@ const stopAll = ({ parts }: Family): readonly PartsAction[] =>
   parts
     .flatMap(({ work }) => work.flatMap(({ steps, origin }) => steps.filter(({ key }) => key === origin.key)))
     .filter((step) => !isEnded(step))
-    .map(({ id }) => ({ type: 'cancel', task: id, reason: storedReasons['parent-stopped'] }));
+    .map(({ id }) => ({ type: 'cancel', task: id, reason: reasonFor('parent-stopped') }));
 
 /** A last pull request closes the parent by itself. */
 function finish(family: Family): readonly PartsAction[] {

@@ -4,7 +4,7 @@ import { visibleTitle } from '../../forge/text/issue-text.ts';
 import { findingsMarkerPrefix, onceMarker } from '../../forge/text/marker.ts';
 import type { IssueReport } from '../../protocol/messages.ts';
 import { type Part, parseParts } from '../../protocol/parts/sections.ts';
-import { storedReasons } from '../../protocol/task-end.ts';
+import { reasonFor } from '../../protocol/stored/ends.ts';
 import { defaultTiming } from '../../protocol/timing.ts';
 import { type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';
@@ -109,7 +109,7 @@ export class FamilyKeeper {
       const command = { type: order.order, key: task.slice(0, 16), at: wallMs(Math.max(at, latestAt)) };
       await this.obey(family, { ...command, isBare: words === '', words });
     }
-    await this.#deps.partsTasks.cancel(task, refusal ?? storedReasons['order-recorded']);
+    await this.#deps.partsTasks.cancel(task, refusal ?? reasonFor('order-recorded'));
   }
 
   /** Returns why no parts are made, or null. */

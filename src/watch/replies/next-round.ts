@@ -1,16 +1,16 @@
 /** Writes a reply into the draft of the next task. This file is pure. */
 
-import { withConversation } from '../../protocol/conversation/conversation.ts';
 import { cutMiddle } from '../../protocol/conversation/excerpt.ts';
 import { bodyOf, isPost, joinPassages, PassageIds, passagesOf } from '../../protocol/conversation/passages.ts';
-import { findPlan, findSummary } from '../../protocol/conversation/plan.ts';
 import { replyOfNote, toReply, withAnswer, withReply } from '../../protocol/conversation/replies.ts';
 import { toForgeNews } from '../../protocol/conversation/untrusted.ts';
 import { plainApproval, toOrder } from '../../protocol/parts/orders.ts';
 import { notesWithText } from '../../protocol/state.ts';
+import { endOf, interruptionOf, isResumable, questionOf } from '../../protocol/stored/ends.ts';
+import { withConversation } from '../../protocol/stored/requires.ts';
+import { findPlan, findSummary } from '../../protocol/stored/texts.ts';
 import { type Draft, withEarlierWork } from '../../protocol/task/draft.ts';
 import { buildsOnEarlierWork, handoverOf, withPlan } from '../../protocol/task/source.ts';
-import { endOf, interruptionOf, isResumable, questionOf } from '../../protocol/task-end.ts';
 import { versionOfNote } from '../../protocol/values/attempt/notes.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { Limits } from '../../protocol/values/limits.ts';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { conversationOf, withConversation } from '../../protocol/conversation/conversation.ts';
+import { conversationOf, withConversation } from '../../protocol/stored/requires.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { contentFromPrompt } from '../conversation/content.ts';
 import type { Mesh } from '../mesh/mesh.ts';

@@ -1,8 +1,8 @@
 import { requireAgreeingClocks } from '../../forge/clock.ts';
 import type { ForgeServer } from '../../forge/server.ts';
 import { isDuplicate, isTerminal, terminalPhaseOf } from '../../protocol/state.ts';
+import { isResumable, questionOf } from '../../protocol/stored/ends.ts';
 import { scheduledRunOf } from '../../protocol/task/source.ts';
-import { isResumable, questionOf } from '../../protocol/task-end.ts';
 import { writersOf } from '../commands/access/writers.ts';
 import { contentFromPrompt } from '../conversation/content.ts';
 import { listClosedRuns, withClosedRuns } from '../conversation/read/closed-runs.ts';

@@ -1,9 +1,9 @@
 /** What the rules for issues and those for pull requests both know about a task. This file is pure. */
 
-import { conversationOf } from '../../protocol/conversation/conversation.ts';
 import { bodyOf, deletedDigest, isPost, passagesOf } from '../../protocol/conversation/passages.ts';
 import type { TaskBody } from '../../protocol/record.ts';
 import { isTerminal, notesWithText } from '../../protocol/state.ts';
+import { conversationOf } from '../../protocol/stored/requires.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import { commentKey, type Note, versionOfNote } from '../../protocol/values/attempt/notes.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';

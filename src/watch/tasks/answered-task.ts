@@ -1,10 +1,10 @@
 /** Finds out whether a task carries an answer to its agent, and whose. This file is pure. */
 
-import { conversationOf } from '../../protocol/conversation/conversation.ts';
 import { repliesOf } from '../../protocol/conversation/replies.ts';
 import { isDuplicate } from '../../protocol/state.ts';
+import { endOf, questionOf } from '../../protocol/stored/ends.ts';
+import { conversationOf } from '../../protocol/stored/requires.ts';
 import { isPlanning } from '../../protocol/task/source.ts';
-import { endOf, questionOf } from '../../protocol/task-end.ts';
 import type { KnownTask, TaskLookup } from './known-task.ts';
 
 /** Returns the task whose question or plan this task replies to. */

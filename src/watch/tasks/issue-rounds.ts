@@ -1,9 +1,9 @@
 /** Turns the tasks of an issue into its rounds. This file is pure. */
 
-import { conversationOf } from '../../protocol/conversation/conversation.ts';
 import { isDuplicate } from '../../protocol/state.ts';
+import { decodeEnd, endOf, isResumable } from '../../protocol/stored/ends.ts';
+import { conversationOf } from '../../protocol/stored/requires.ts';
 import { existingBranchOf, isPlanning } from '../../protocol/task/source.ts';
-import { decodeEnd, endOf, isResumable } from '../../protocol/task-end.ts';
 import { type TaskId, type TaskKey, type WallMs, wallMs } from '../../protocol/values/ids.ts';
 import { hasPlanLabel } from '../../protocol/watching/labels.ts';
 import { listReceivedPosts } from './agent-task.ts';

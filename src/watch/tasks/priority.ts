@@ -1,3 +1,4 @@
+import { DecidingEvents } from '../../protocol/deciding-events.ts';
 import { isTerminal, priorityOf } from '../../protocol/state.ts';
 import type { TaskId, TaskKey, WallMs } from '../../protocol/values/ids.ts';
 import { Priorities, type Priority } from '../../protocol/values/names.ts';
@@ -22,7 +23,7 @@ export function findTaskToPrioritize(
   const { source, createdAt, round } = latest.task.body;
   // A later round may have inherited both its trigger and its priority.
   const triggeredAt = round === 1 && source.type === 'issue' ? source.trigger?.at : undefined;
-  const setAt = latest.story.findLast(({ event }) => event === 'priority')?.at ?? triggeredAt ?? createdAt;
+  const setAt = latest.story.findLast(({ event }) => event === DecidingEvents.priority)?.at ?? triggeredAt ?? createdAt;
   return labelledAt + forgePrecisionMs > setAt ? latest.task.id : null;
 }
 

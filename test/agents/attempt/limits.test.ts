@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Executor } from '../../../src/agents/executors/executor.ts';
-import { unpackChecks } from '../../../src/protocol/checks.ts';
+import { unpackChecks } from '../../../src/protocol/stored/result.ts';
 import { noSandboxFactory } from '../../../src/sandbox/sandbox.ts';
 import { withSharedAccess } from '../../../src/sandbox/sharing.ts';
 import { usePc } from '../pc.ts';

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { unpackChecks } from '../../../src/protocol/checks.ts';
+import { unpackChecks } from '../../../src/protocol/stored/result.ts';
 import { shortTaskId } from '../../../src/protocol/values/short-ids.ts';
 import { lint, suite } from '../../project/run/repository.ts';
 import { job, workflow, writeTree } from '../../project/support.ts';

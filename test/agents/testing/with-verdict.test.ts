@@ -4,8 +4,8 @@ import { toCheckRows } from '../../../src/agents/testing/verdict-text.ts';
 import { withVerdict } from '../../../src/agents/testing/with-verdict.ts';
 import { type CheckReport, createVerdict, toVerifiedFlag, type Verdict } from '../../../src/project/judge/verdict.ts';
 import { maxSubjectBytes } from '../../../src/protocol/causes.ts';
-import { CheckResults, unpackChecks } from '../../../src/protocol/checks.ts';
-import { resultSchema } from '../../../src/protocol/state.ts';
+import { CheckResults } from '../../../src/protocol/checks.ts';
+import { resultSchema, unpackChecks } from '../../../src/protocol/stored/result.ts';
 import { decodeCbor, encodeCbor } from '../../../src/protocol/values/cbor.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import {

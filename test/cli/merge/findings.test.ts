@@ -7,7 +7,7 @@ import { describeTask } from '../../../src/cli/output/describe-task.ts';
 import type { LineComment, PullCheck } from '../../../src/forge/reviews.ts';
 import { formatPullMarker } from '../../../src/forge/text/pull-marker.ts';
 import { formatWarning, withWarningOf } from '../../../src/forge/text/warning.ts';
-import { storedReasons } from '../../../src/protocol/task-end.ts';
+import { reasonFor } from '../../../src/protocol/stored/ends.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import type { MergePreview } from '../../../src/view/merge-preview.ts';
 import type { MergeReason, MergeReasonType } from '../../../src/view/merge-reason.ts';
@@ -401,7 +401,7 @@ describe('what an approval settles', () => {
   });
 
   test('is no request that was fulfilled or deleted', () => {
-    const deleted = followUp('review:7', 5, { state: 'cancelled', reason: storedReasons.withdrawal });
+    const deleted = followUp('review:7', 5, { state: 'cancelled', reason: reasonFor('withdrawal') });
     expect(summaryOf({ followUps: [fulfilled, deleted] })).not.toContain('no commit');
   });
 });

@@ -10,7 +10,7 @@ import type { ControlClient } from '../../../src/peer/control/client.ts';
 import { taskJson } from '../../../src/peer/control/json.ts';
 import type { Cause } from '../../../src/protocol/causes.ts';
 import { assign, cancel, endAttempt, initialState } from '../../../src/protocol/state.ts';
-import { splitOldFailures } from '../../../src/protocol/task/old-failures.ts';
+import { toTextEvents } from '../../../src/protocol/stored/texts.ts';
 import { type CommitId, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { waitFor } from '../../support/wait.ts';
@@ -105,7 +105,7 @@ describe('following a task', () => {
     const facts = { passed: 19, failed: 1, names: ['fetches'], omittedNames: 0, firstError: 'TypeError: fetch failed' };
     const state = endAttempt(assigned.state, { type: 'done', result: { ...result, verified: false } }, wallMs(2_000));
     const origin = { at: wallMs(2_000), by: view.task.body.submitter, attempt: 1 };
-    const failing = { ...done, state, story: [...done.story, ...splitOldFailures(facts, origin)] };
+    const failing = { ...done, state, story: [...done.story, ...toTextEvents({ oldFailures: facts }, origin)] };
     service.change(failing);
     await follow(world.context(), client, view.task.id, false);
     const lines = [

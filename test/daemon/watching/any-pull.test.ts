@@ -2,7 +2,7 @@
 // @module-tag promise (a merge needs an approval that still holds, and passing checks)
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { packCheck } from '../../../src/protocol/checks.ts';
+import { packCheck } from '../../../src/protocol/stored/result.ts';
 import { git } from '../../support/git/repository.ts';
 import { branch, startWithOthersPull, startWithPull, updateBranch } from './open-pull.ts';
 

@@ -2,8 +2,9 @@
 
 import { describe, expect, test, vi } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
-import { OldTestResults, packCheck } from '../../../src/protocol/checks.ts';
-import { cancelOverruledEvent } from '../../../src/protocol/task/overruled.ts';
+import { OldTestResults } from '../../../src/protocol/checks.ts';
+import { DecidingEvents } from '../../../src/protocol/deciding-events.ts';
+import { packCheck } from '../../../src/protocol/stored/result.ts';
 import { branch, startWithPull as start } from './open-pull.ts';
 
 const redBase = { verified: false, testProblem: { code: 'fails-on-base', subject: 'npm test' } };
@@ -110,7 +111,12 @@ describe('the merge', () => {
   test('of a result that has replaced a cancel needs a `/peer merge` after the mesh has said so', async () => {
     await using mesh = await start();
     const [view = expect.unreachable()] = mesh.service.tasks();
-    const event = { at: mesh.clock.now(), by: view.task.body.submitter, event: cancelOverruledEvent, detail: '' };
+    const event = {
+      at: mesh.clock.now(),
+      by: view.task.body.submitter,
+      event: DecidingEvents.cancelOverruled,
+      detail: '',
+    };
     mesh.service.change({ ...view, story: [...view.story, event] });
     mesh.passCi();
     expect(await mesh.reason()).toBe('request-ignored');

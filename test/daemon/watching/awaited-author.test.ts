@@ -1,8 +1,9 @@
 // @module-tag slow
 
 import { describe, expect, test } from 'vitest';
-import { OldTestResults, packCheck } from '../../../src/protocol/checks.ts';
+import { OldTestResults } from '../../../src/protocol/checks.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';
+import { packCheck } from '../../../src/protocol/stored/result.ts';
 import { digestOf, digestOfAuthor } from '../../../src/protocol/task/commands-digest.ts';
 import { checkIdOf } from '../../../src/protocol/task/findings.ts';
 import { authorRunOf } from '../../../src/protocol/task/source.ts';

@@ -2,7 +2,7 @@
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { assign, endAttempt, initialState, isTerminal } from '../../../src/protocol/state.ts';
-import { planQuestion } from '../../../src/protocol/task-end.ts';
+import { planQuestion } from '../../../src/protocol/stored/ends.ts';
 import { alpha, makeView } from '../../peer/control/fake-service.ts';
 import { startWithPull } from './open-pull.ts';
 import { watchedMesh } from './polling-pc.ts';

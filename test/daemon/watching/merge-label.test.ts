@@ -4,8 +4,8 @@
 /** The merge label on GitHub. `test/watch/week/updates/` has the rules that do not depend on the forge. */
 
 import { expect, test } from 'vitest';
-import { packCheck } from '../../../src/protocol/checks.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';
+import { packCheck } from '../../../src/protocol/stored/result.ts';
 import { noReviewRules } from '../../support/fake-github/given.ts';
 import { git } from '../../support/git/repository.ts';
 import { startWithOthersPull, updateBranch } from './open-pull.ts';

@@ -1,8 +1,9 @@
 // @module-tag slow
 
 import { describe, expect, test } from 'vitest';
-import { type CheckReason, type CheckResult, packCheck } from '../../../src/protocol/checks.ts';
+import type { CheckReason, CheckResult } from '../../../src/protocol/checks.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';
+import { packCheck } from '../../../src/protocol/stored/result.ts';
 import { branch, startWithPull } from './open-pull.ts';
 
 const failing = (result: CheckResult, reason?: CheckReason): Partial<TaskResult> => ({

@@ -4,10 +4,10 @@
 import { describe, expect, test, vi } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { formatSection } from '../../../src/forge/text/description.ts';
-import { splitPlan } from '../../../src/protocol/conversation/plan.ts';
 import { assign, endAttempt, initialState, type Outcome } from '../../../src/protocol/state.ts';
+import { planQuestion } from '../../../src/protocol/stored/ends.ts';
+import { toTextEvents } from '../../../src/protocol/stored/texts.ts';
 import { withPlan } from '../../../src/protocol/task/source.ts';
-import { planQuestion } from '../../../src/protocol/task-end.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { pullKey } from '../../../src/protocol/values/task-key.ts';
 import { name } from '../../forge/github/setup.ts';
@@ -214,7 +214,7 @@ test('the answer of an agent that changes nothing stays on the issue, and the ne
   service.change({
     ...(service.tasks()[0] ?? expect.unreachable()),
     state: endAttempt(assign(initialState, alpha, clock.now()), { type: 'done', result }, clock.now()),
-    story: splitPlan(answer, { at: clock.now(), by: alpha, attempt: 1 }),
+    story: toTextEvents({ text: answer }, { at: clock.now(), by: alpha, attempt: 1 }),
   });
   await poll();
   expect(github.comments(7).map(({ body }) => body)).toEqual([
@@ -247,7 +247,7 @@ describe('after a question', () => {
       question,
       ...(plan && { planLength: plan.length }),
     };
-    const story = splitPlan(plan, { at: clock.now(), by: alpha, attempt: 1 });
+    const story = toTextEvents({ text: plan }, { at: clock.now(), by: alpha, attempt: 1 });
     const first = service.tasks()[0] ?? expect.unreachable();
     service.change({
       ...first,

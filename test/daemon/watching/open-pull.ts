@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
 import { formatSection } from '../../../src/forge/text/description.ts';
-import { splitPlan } from '../../../src/protocol/conversation/plan.ts';
 import type { TaskState } from '../../../src/protocol/state.ts';
 import { assign, endAttempt, initialState, isTerminal, type TaskResult } from '../../../src/protocol/state.ts';
+import { toTextEvents } from '../../../src/protocol/stored/texts.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { alpha } from '../../peer/control/fake-service.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
@@ -103,7 +103,7 @@ async function follow(mesh: Awaited<ReturnType<typeof watchedMesh>>, number: num
         { type: 'done', result, digest },
         clock.now(),
       );
-      const story = splitPlan(summary, { at: clock.now(), by: worker, attempt: 1 });
+      const story = toTextEvents({ text: summary }, { at: clock.now(), by: worker, attempt: 1 });
       service.change({ ...(openTask() ?? expect.unreachable()), state: { ...state, ...(notes && { notes }) }, story });
     },
   };

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { splitPlan } from '../../../src/protocol/conversation/plan.ts';
 import { assign, cancel, endAttempt, initialState } from '../../../src/protocol/state.ts';
+import { planQuestion } from '../../../src/protocol/stored/ends.ts';
+import { toTextEvents } from '../../../src/protocol/stored/texts.ts';
 import { withPlan } from '../../../src/protocol/task/source.ts';
-import { planQuestion } from '../../../src/protocol/task-end.ts';
 import { alpha, makeView } from '../../peer/control/fake-service.ts';
 import { watchedMesh } from './polling-pc.ts';
 
@@ -19,7 +19,7 @@ async function labelled(labels: readonly string[], blockedBy: readonly number[] 
   await poll();
   const presentPlan = async (): Promise<void> => {
     const plan = 'Fix it.';
-    const story = splitPlan(plan, { at: clock.now(), by: alpha, attempt: 1 });
+    const story = toTextEvents({ text: plan }, { at: clock.now(), by: alpha, attempt: 1 });
     const outcome = {
       type: 'failed',
       reason: 'the agent has a plan',

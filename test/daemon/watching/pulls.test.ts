@@ -4,9 +4,9 @@ import { openForge } from '../../../src/forge/open.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { Checkpoint } from '../../../src/protocol/checkpoint.ts';
 import { assign, endAttempt, initialState } from '../../../src/protocol/state.ts';
+import { reasonFor } from '../../../src/protocol/stored/ends.ts';
 import type { Draft } from '../../../src/protocol/task/draft.ts';
 import type { TaskSource } from '../../../src/protocol/task/source.ts';
-import { storedReasons } from '../../../src/protocol/task-end.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import { type CommitId, type PeerId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
@@ -111,10 +111,10 @@ test('a merge ends a follow-up, but keeps the work that a person has asked for, 
   const prefix = 'github:acme/widgets!12:';
   await issuesOf(service).endFollowUps(prefix, 'merged');
   expect(service.commands).toEqual([
-    { type: 'cancel', task: requested.task.id, reason: storedReasons['pull-ended'], keepsWork: true },
+    { type: 'cancel', task: requested.task.id, reason: reasonFor('pull-ended'), keepsWork: true },
     { type: 'cancel', task: repair.task.id, reason: 'the pull request was merged' },
   ]);
-  const phase = { name: 'failed', reason: storedReasons['pull-ended'] } as const;
+  const phase = { name: 'failed', reason: reasonFor('pull-ended') } as const;
   service.views.set(requested.task.id, { ...requested, state: { ...state, phase } });
   expect(issuesOf(service).listFollowUps(prefix)).toContainEqual(
     expect.objectContaining({ cancelledAt: expect.any(Number), savedWorkOf: requested.task.id }),
@@ -123,7 +123,7 @@ test('a merge ends a follow-up, but keeps the work that a person has asked for, 
 
 test('a round that the end of its pull request has stopped needs no person', () => {
   const key = 'github:acme/widgets#7' as TaskKey;
-  const state = endedAs({ type: 'failed', reason: storedReasons['pull-ended'], final: true });
+  const state = endedAs({ type: 'failed', reason: reasonFor('pull-ended'), final: true });
   const service = new FakeService(makeView('More', { state }, { repository, key }));
   expect(roundsOf(meshOf(service), key).map(({ needsPerson }) => needsPerson)).toEqual([undefined]);
 });

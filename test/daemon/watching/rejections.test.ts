@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from 'vitest';
 import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';
-import { packCheck } from '../../../src/protocol/checks.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';
+import { packCheck } from '../../../src/protocol/stored/result.ts';
 import { authorRunOf } from '../../../src/protocol/task/source.ts';
 import { isRecheck } from '../../../src/protocol/values/task-key.ts';
 import { noCommand } from '../../../src/view/concerns/objections.ts';

@@ -11,7 +11,7 @@ import {
   describeClaimedIssue,
   requireWithinReach,
 } from '../../../src/peer/control/tasks/remote-work.ts';
-import { splitPlan } from '../../../src/protocol/conversation/plan.ts';
+import { toTextEvents } from '../../../src/protocol/stored/texts.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey } from '../../../src/protocol/values/task-key.ts';
 import { watchKeyOf } from '../../../src/protocol/watching/watch.ts';
@@ -94,8 +94,8 @@ it("adds the losing history's cost to the task, and once to a ledger that alread
 });
 
 it("shows the surviving history's message, or else that of the losing one", () => {
-  const lost = splitPlan('From the laptop.', { at, by: alpha, attempt: 1 });
-  const own = splitPlan('From the desktop.', { at, by: beta, attempt: 1 });
+  const lost = toTextEvents({ text: 'From the laptop.' }, { at, by: alpha, attempt: 1 });
+  const own = toTextEvents({ text: 'From the desktop.' }, { at, by: beta, attempt: 1 });
   expect(taskJson(makeView('Fix', { state, story: [...lost, ...own] })).summary).toBe('From the desktop.');
   expect(taskJson(makeView('Fix', { state, story: lost })).summary).toBe('From the laptop.');
 });

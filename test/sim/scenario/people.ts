@@ -1,9 +1,9 @@
 import type { Command } from '../../../src/peer/core/step/io.ts';
 import type { Job } from '../../../src/protocol/agent.ts';
+import { reasonFor } from '../../../src/protocol/stored/ends.ts';
 import type { Draft } from '../../../src/protocol/task/draft.ts';
 import type { Repository } from '../../../src/protocol/task/repository.ts';
 import type { TaskSource } from '../../../src/protocol/task/source.ts';
-import { storedReasons } from '../../../src/protocol/task-end.ts';
 import { type TaskId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { Priorities, type Priority } from '../../../src/protocol/values/names.ts';
 import { promptKey, pullKey } from '../../../src/protocol/values/task-key.ts';
@@ -150,7 +150,7 @@ export class People implements Observer {
   #mayWithdraw({ run, task }: Job): void {
     const random = this.#random.fork(`withdrawal ${run}`);
     if (task.body.savedWork === undefined || !random.chance(this.#plan.withdrawals ?? 0)) return;
-    const command = { type: 'cancel', task: task.id, reason: storedReasons.withdrawal, keepsWork: true } as const;
+    const command = { type: 'cancel', task: task.id, reason: reasonFor('withdrawal'), keepsWork: true } as const;
     this.#at(this.#world.nowMs + random.magnitude(...noteMs), (name) => this.#world.command(name, command));
   }
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { type CheckRow, packCheck, unpackChecks } from '../../../src/protocol/checks.ts';
+import type { CheckRow } from '../../../src/protocol/result-details.ts';
+import { packCheck, unpackChecks } from '../../../src/protocol/stored/result.ts';
 import { formatCheckTable } from '../../../src/view/report/check-table.ts';
 import { foldChecks } from '../../../src/view/text/checks/check-text.ts';
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import { roundOf } from '../../../src/peer/core/tasks/rounds.ts';
 import { assign, endAttempt, initialState, type Outcome } from '../../../src/protocol/state.ts';
-import { storedReasons } from '../../../src/protocol/task-end.ts';
+import { reasonFor } from '../../../src/protocol/stored/ends.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { issueKey, pullKey } from '../../../src/protocol/values/task-key.ts';
 import { type PullRequestStatus, watchKeyOf } from '../../../src/protocol/watching/watch.ts';
@@ -32,7 +32,7 @@ const status = (changes: Partial<PullRequestStatus>) => {
 };
 
 const recorded = {
-  state: { ...initialState, phase: { name: 'cancelled', reason: storedReasons['order-recorded'], duplicateOf: null } },
+  state: { ...initialState, phase: { name: 'cancelled', reason: reasonFor('order-recorded'), duplicateOf: null } },
 };
 const parent = (state: 'running' | 'stopped' = 'running') =>
   task(

@@ -3,8 +3,8 @@
 
 import { expect, test } from 'vitest';
 import { draftOf } from '../../../src/protocol/record.ts';
+import { planQuestion } from '../../../src/protocol/stored/ends.ts';
 import { withPlan } from '../../../src/protocol/task/source.ts';
-import { planQuestion } from '../../../src/protocol/task-end.ts';
 import { requestToRetry } from '../../../src/watch/conversation/read/reader.ts';
 import { submitBacklog } from '../../../src/watch/intake/backlog.ts';
 import { draftNextRound } from '../../../src/watch/replies/next-round.ts';

@@ -11,9 +11,9 @@ import {
   type Verdict,
 } from '../../../project/judge/verdict.ts';
 import type { ResultDetails } from '../../../protocol/result-details.ts';
+import { planQuestion } from '../../../protocol/stored/ends.ts';
 import { leftUnfunded } from '../../../protocol/task/findings.ts';
 import { existingBranchOf, isRetest } from '../../../protocol/task/source.ts';
-import { planQuestion } from '../../../protocol/task-end.ts';
 import { shortPeerId } from '../../../protocol/values/short-ids.ts';
 import { type AttemptResult, askedResult, failedResult, refusedResult, withSummary } from '../../attempt-result.ts';
 import { restoreFindings } from '../../checkpoint/restore-progress.ts';

@@ -1,10 +1,10 @@
 /** What the control API says about parts, and how a stop of their parent becomes an order to the poller. */
 
-import { findPlan } from '../../../protocol/conversation/plan.ts';
 import { makesParts, orderOf, toOrder } from '../../../protocol/parts/orders.ts';
 import { parseParts } from '../../../protocol/parts/sections.ts';
 import { draftOf } from '../../../protocol/record.ts';
 import { isTerminal } from '../../../protocol/state.ts';
+import { findPlan } from '../../../protocol/stored/texts.ts';
 import { findWatchOf, type Watch } from '../../../protocol/watching/watch.ts';
 import type { PartsJson, TaskJson } from '../../../view/task-json.ts';
 import type { Reply, TaskView } from '../../core/step/io.ts';

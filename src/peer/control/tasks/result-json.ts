@@ -1,16 +1,14 @@
 /** Converts the result of a task, with its pull request, to JSON. */
 
-import { OldTestResults, ProofObstacles, Proofs, unpackChecks } from '../../../protocol/checks.ts';
-import { findResultDetails } from '../../../protocol/result-details.ts';
 import { endTimeOf, type TaskResult } from '../../../protocol/state.ts';
-import { checkIdOf } from '../../../protocol/task/findings.ts';
-import { findOldFailures } from '../../../protocol/task/old-failures.ts';
+import { withOlderWait } from '../../../protocol/stored/old-waits.ts';
+import { factsOf } from '../../../protocol/stored/result.ts';
+import { findOldFailures, findResultDetails } from '../../../protocol/stored/texts.ts';
 import { findOverruledRequests } from '../../../protocol/task/overruled.ts';
 import type { Tombstone } from '../../../protocol/tombstone.ts';
 import type { PeerId, WallMs } from '../../../protocol/values/ids.ts';
 import type { LineCounts } from '../../../protocol/values/schemas.ts';
 import { shortPeerId } from '../../../protocol/values/short-ids.ts';
-import { awaitsAuthorCode } from '../../../protocol/watching/merging.ts';
 import type { PullRequestStatus } from '../../../protocol/watching/watch.ts';
 import type { ChangeSize, PullJson, TaskJson } from '../../../view/task-json.ts';
 import { toIsoTime } from '../../../view/text/cause-text.ts';
@@ -44,27 +42,6 @@ export function doneResultJson(view: TaskView, result: TaskResult): ResultJson {
   return view.resolution === null ? withOlderWait(json) : json;
 }
 
-/**
- * Gives a stored result of 0.10.0 the wait that this version would have published. That release names a borrowed
- * command without a result only in the details. If this PC has missed them, the result stays unverified, as on that PC.
- */
-function withOlderWait(json: ResultJson): ResultJson {
-  const { oldFailures, failedTests, ...result } = json;
-  const { testProblem, failedTests: _, settings: { borrowed, ...settings } = {}, ...details } = json.details ?? {};
-  if (borrowed === undefined || borrowed.hasPassed || borrowed.whyNoWait !== undefined) return json;
-  // The change may be the first to call that host, and must then not get to a PC that allows it.
-  if (json.testProblem?.code === 'blocked-host') return json;
-  const { command, from } = borrowed;
-  const id = checkIdOf(command);
-  return {
-    ...result,
-    verified: false,
-    testProblem: { code: awaitsAuthorCode, subject: command },
-    awaitedCommands: [id],
-    details: { ...details, settings: { ...settings, borrowed, awaited: [{ id, command, from }] } },
-  };
-}
-
 export function prunedResultJson(result: TaskResult, { endedAt, resolution }: Tombstone): ResultJson {
   if (resolution !== 'merged' && resolution !== 'closed') return resultJson(result, endedAt);
   const pullRequest = result.pullRequest && { ...result.pullRequest, state: resolution };
@@ -72,69 +49,18 @@ export function prunedResultJson(result: TaskResult, { endedAt, resolution }: To
   return { ...resultJson({ ...result, pullRequest }, endedAt), ...(pullRequest === null && { branchState }) };
 }
 
-/** Copies only the documented fields, so that scripts cannot come to rely on fields that a newer peer added. */
-const resultJson = (
-  {
+function resultJson(result: TaskResult, endedAt: WallMs | null, pull: PullRequestStatus | null = null): ResultJson {
+  const { branch, commit, pullRequest, size, tester } = result;
+  return {
     branch,
     commit,
-    pullRequest,
-    size,
-    base,
-    nothingToDo,
-    incomplete,
-    verified,
-    tester,
-    testProblem,
-    awaits,
-    checks,
-    testCounts,
-    skips,
-    omittedChecks,
-    failedTests,
-    proof,
-    noProof,
-    removed,
-    untested,
-    blocked,
-    oldTests,
-    sameTests,
-    conflicts,
-    emptyDb,
-    inRelease,
-    built,
-    secondLook,
-  }: TaskResult,
-  endedAt: WallMs | null,
-  pull: PullRequestStatus | null = null,
-): ResultJson => ({
-  branch,
-  commit,
-  pullRequest: pullRequest && pullJson(pullRequest, pull, commit, endedAt),
-  ...(size && { size: sizeJson(size) }),
-  ...(nothingToDo && { nothingToDo }),
-  ...(incomplete && { incomplete }),
-  verified: verified ?? null,
-  // If no attempt has the full id, the short one still tells the PC from all others.
-  ...(tester !== undefined && { tester: tester as PeerId }),
-  ...(base !== undefined && { base }),
-  ...(testProblem !== undefined && { testProblem: { code: testProblem.code, subject: testProblem.subject } }),
-  ...(awaits !== undefined && { awaitedCommands: awaits }),
-  ...(checks !== undefined && { checks: unpackChecks({ checks, testCounts, skips }) }),
-  ...(omittedChecks !== undefined && { omittedChecks }),
-  ...(failedTests && { failedTests: { count: failedTests.count, name: failedTests.name ?? null } }),
-  proof: Proofs[proof ?? -1] ?? null,
-  ...(noProof !== undefined && { whyNoProof: ProofObstacles[noProof] ?? 'not-run' }),
-  ...(removed !== undefined && { removedTests: removed }),
-  ...(untested !== undefined && { untestedFile: untested }),
-  ...(blocked !== undefined && { blockedHost: blocked }),
-  ...(oldTests !== undefined && { oldTests: OldTestResults[oldTests] ?? 'unknown' }),
-  ...(sameTests && { hasSameTests: sameTests }),
-  ...(conflicts && { hasConflict: conflicts }),
-  ...(built && { isUpdateBuilt: built }),
-  ...(inRelease && { hasEntryInRelease: inRelease }),
-  ...(emptyDb && { hasEmptyDatabase: emptyDb }),
-  ...(secondLook !== undefined && { secondLook: { by: secondLook.by, remarks: secondLook.remarks } }),
-});
+    pullRequest: pullRequest && pullJson(pullRequest, pull, commit, endedAt),
+    ...(size && { size: sizeJson(size) }),
+    ...factsOf(result),
+    // If no attempt has the full id, the short one still tells the PC from all others.
+    ...(tester !== undefined && { tester: tester as PeerId }),
+  };
+}
 
 /** Reports whether the user merged or deleted the result branch. Applies only to a repository given as a local path. */
 function branchStateJson({ task, resolution }: TaskView): { readonly branchState?: 'merged' | 'deleted' } {
@@ -153,17 +79,8 @@ function pullJson(
   const seenAt = poll?.at ?? endedAt;
   // A poll from before the push is about another commit.
   const isBeforePush = poll?.head !== undefined && poll.head !== commit && poll.at < (endedAt ?? 0);
-  const {
-    checks = null,
-    head,
-    base,
-    merge,
-    reason,
-    place,
-    isApproved,
-    hasRequest,
-    size,
-  } = (!isBeforePush && poll) || {};
+  const current = isBeforePush ? null : poll;
+  const { checks = null, head, base, merge, reason, place, isApproved, hasRequest, size } = current ?? {};
   return {
     number,
     url,

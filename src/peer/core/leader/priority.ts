@@ -1,3 +1,4 @@
+import { DecidingEvents } from '../../../protocol/deciding-events.ts';
 import { priorityOf, setPriority, type TaskState } from '../../../protocol/state.ts';
 import { unexpiredRequests } from '../electors/seats.ts';
 import type { Step } from '../step/step.ts';
@@ -15,7 +16,7 @@ export function tryWritePriority(tenure: Tenure, state: TaskState, step: Step): 
     deps.config.timing,
   )) {
     if (priority !== priorityOf(seat.task.body, state)) {
-      tenure.announcer.recordEvent('priority', `the priority is now ${priority}`, step);
+      tenure.announcer.recordEvent(DecidingEvents.priority, `the priority is now ${priority}`, step);
       tenure.write((previous) => setPriority(previous, priority), step);
       return true;
     }

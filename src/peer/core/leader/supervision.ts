@@ -1,6 +1,7 @@
 import { decline } from '../../../election/placement/eligibility.ts';
 import { groupDeclines } from '../../../election/placement/placement.ts';
 import { type Checkpoint, isNewerCheckpoint } from '../../../protocol/checkpoint.ts';
+import { DecidingEvents } from '../../../protocol/deciding-events.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import {
   type ActivePhase,
@@ -259,7 +260,7 @@ export class Supervision {
     if (!isCommitted) {
       const verb = existingBranchOf(this.#tenure.seat.task.body) === null ? 'opens' : 'updates';
       const action = publishRequest.step === 'push' ? `publishes ${commit.slice(0, 10)}` : `${verb} the pull request`;
-      this.#tenure.announcer.recordEvent('publishing', `attempt ${attempt} ${action}`, step, { attempt });
+      this.#tenure.announcer.recordEvent(DecidingEvents.publishing, `attempt ${attempt} ${action}`, step, { attempt });
       return this.#tenure.write(
         this.#recordAndDropLateNotes((previous) => startPublishing(previous, { commit, expectedTip }), step),
         step,
@@ -313,7 +314,7 @@ export class Supervision {
   #recordAndDropLateNotes(transition: StateTransition, step: Step): StateTransition {
     const acknowledgedKeys = this.#acknowledgedNoteKeys;
     for (const { by, text } of unacknowledgedNotes(this.#tenure.state, acknowledgedKeys))
-      this.#tenure.announcer.recordEvent('note-late', by === null ? text : `${by}: ${text}`, step);
+      this.#tenure.announcer.recordEvent(DecidingEvents.lateNote, by === null ? text : `${by}: ${text}`, step);
     return (previous) => dropUnacknowledgedNotes(transition(previous), acknowledgedKeys);
   }
 

@@ -1,6 +1,6 @@
 /** History events that a PC adds without a leader. Sync compares only states, so they need a way of their own. */
 
-import { isAttachedText } from '../../../protocol/conversation/plan.ts';
+import { isAttachedText } from '../../../protocol/stored/texts.ts';
 import type { Summary, TaskHistoryEvent } from '../../../protocol/summary.ts';
 import { isDiscardedAttempt } from '../../../protocol/task/discarded-costs.ts';
 import { interruptedEvent } from '../../../protocol/task/interruptions.ts';

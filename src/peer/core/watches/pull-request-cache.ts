@@ -1,5 +1,6 @@
 import type { Timing } from '../../../protocol/timing.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
+import { setBounded } from '../../../protocol/values/set-bounded.ts';
 import { type PullRef, type PullRequestStatus, pullIdOf, watchKeyOf } from '../../../protocol/watching/watch.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
@@ -38,14 +39,7 @@ export class PullRequestCache {
     const changedIds = new Set(
       newerPulls.filter((pull) => hasChanged(pull, this.#byId.get(pullIdOf(pull)))).map(pullIdOf),
     );
-    for (const pull of newerPulls) {
-      this.#byId.delete(pullIdOf(pull));
-      this.#byId.set(pullIdOf(pull), pull);
-    }
-    for (const id of this.#byId.keys()) {
-      if (this.#byId.size <= Limits.pulls) break;
-      this.#byId.delete(id);
-    }
+    for (const pull of newerPulls) setBounded(this.#byId, pullIdOf(pull), pull, Limits.pulls);
     if (changedIds.size === 0) return [];
     const entries = this.#catalogue.all().filter((entry) => changedIds.has(pullIdForTask(entry) ?? ''));
     for (const { task } of entries) step.emit({ type: 'task', task: task.id });

@@ -4,6 +4,7 @@ import { isTerminal, type TaskState } from '../../../protocol/state.ts';
 import { isRealPull } from '../../../protocol/stored/old-pulls.ts';
 import type { PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
+import { setBounded } from '../../../protocol/values/set-bounded.ts';
 import { inBatches, type PullRef, type PullRequestStatus, pullIdOf } from '../../../protocol/watching/watch.ts';
 import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
@@ -94,6 +95,11 @@ export class Resolutions {
     return isBranchDeleted ? { ...combinedResolution, state: 'closed' } : combinedResolution;
   }
 
+  /** Whether the task's pull request or parts may still need it. */
+  isFollowed(entry: CatalogueEntry, step: Step): boolean {
+    return this.#reports.hasOpenParts(entry) || this.#pullRequests.isUnderReview(entry, step);
+  }
+
   persist(entry: CatalogueEntry, step: Step): void {
     if (!isTerminal(entry.state)) return;
     const resolution = this.resolutionOf(entry);
@@ -102,13 +108,10 @@ export class Resolutions {
   }
 
   record(task: TaskId, resolution: Resolution, step: Step): void {
-    this.#pending.set(task, mergeResolutions(this.#pending.get(task) ?? null, resolution) ?? resolution);
+    const merged = mergeResolutions(this.#pending.get(task) ?? null, resolution) ?? resolution;
+    setBounded(this.#pending, task, merged, Limits.pulls);
     const entry = this.#catalogue.get(task);
     if (entry !== undefined) this.persist(entry, step);
-    for (const id of this.#pending.keys()) {
-      if (this.#pending.size <= Limits.pulls) break;
-      this.#pending.delete(id);
-    }
   }
 }
 

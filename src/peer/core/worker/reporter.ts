@@ -1,8 +1,6 @@
 import { type Checkpoint, isNewerCheckpoint } from '../../../protocol/checkpoint.ts';
-import { isAttachedText, splitPlan } from '../../../protocol/conversation/plan.ts';
 import type { Message, MessageOf } from '../../../protocol/messages.ts';
-import { splitResultDetails } from '../../../protocol/result-details.ts';
-import { splitOldFailures } from '../../../protocol/task/old-failures.ts';
+import { isAttachedTo, toTextEvents } from '../../../protocol/stored/texts.ts';
 import type { Now, PeerId } from '../../../protocol/values/ids.ts';
 import type { CoreConfig } from '../step/io.ts';
 import type { Step } from '../step/step.ts';
@@ -77,20 +75,12 @@ export class Reporter {
   }
 
   /** Adds the texts that no outcome has room for to the history, and tells all peers. This needs no leader. */
-  #shareTexts({ task: { id }, attempt }: Run, { text = '', oldFailures, resultDetails }: RunEnd, step: Step): void {
+  #shareTexts({ task: { id }, attempt }: Run, end: RunEnd, step: Step): void {
     const known = this.#catalogue.summaryOf(id);
     if (known === null) return;
-    const sharedParts = known.story.filter(
-      (event) =>
-        isAttachedText(event) && (event.attempt ?? event.detailsOf) === attempt && event.by === this.#config.self,
-    );
     const origin = { at: step.wallMs, by: this.#config.self, attempt };
-    const parts = [
-      ...splitPlan(text, origin),
-      ...(oldFailures ? splitOldFailures(oldFailures, origin) : []),
-      ...(resultDetails ? splitResultDetails(resultDetails, origin) : []),
-    ];
-    const summary = { ...known, story: sharedParts.length > 0 ? sharedParts : parts };
+    const sharedParts = known.story.filter((event) => isAttachedTo(event, origin));
+    const summary = { ...known, story: sharedParts.length > 0 ? sharedParts : toTextEvents(end, origin) };
     this.#catalogue.applySummary(summary, step);
     step.broadcast({ type: 'summary', summary });
   }

@@ -15,9 +15,8 @@
 import type { PublishStep, StopReason } from '../../../protocol/agent.ts';
 import type { Cause } from '../../../protocol/causes.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
-import type { ResultDetails } from '../../../protocol/result-details.ts';
 import type { Outcome } from '../../../protocol/state.ts';
-import type { OldFailures } from '../../../protocol/task/old-failures.ts';
+import type { AttachedTexts } from '../../../protocol/stored/texts.ts';
 import type { MonoMs } from '../../../protocol/values/ids.ts';
 
 /** What the run needs a grant (permission) for: to push, or to open the pull request. */
@@ -25,13 +24,9 @@ export interface PublishRequest extends Pick<MessageOf<'publish-request'>, 'comm
   readonly step: PublishStep;
 }
 
-export interface RunEnd {
+export interface RunEnd extends AttachedTexts {
   readonly outcome: Outcome;
   readonly costUsd: number | null;
-  /** The agent's plan, or its summary of finished work. */
-  readonly text?: string | undefined;
-  readonly oldFailures?: OldFailures | undefined;
-  readonly resultDetails?: ResultDetails | undefined;
 }
 
 export type RunPhase =

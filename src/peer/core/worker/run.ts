@@ -3,6 +3,7 @@ import type { SavedWork } from '../../../protocol/checkpoint.ts';
 import type { MessageOf } from '../../../protocol/messages.ts';
 import type { Task } from '../../../protocol/record.ts';
 import { activePhase, isTerminal, type TaskState } from '../../../protocol/state.ts';
+import { markPlan } from '../../../protocol/stored/ends.ts';
 import type { Progress } from '../../../protocol/summary.ts';
 import type { TestReport } from '../../../protocol/task/findings.ts';
 import type { AttemptDetails } from '../../../protocol/values/attempt/attempt-details.ts';
@@ -121,7 +122,7 @@ export function toRunEnd(report: EndReport, fallbackCostUsd: number | null): Run
         final,
         ...(keptIn !== undefined && { keptIn: truncateReason(keptIn) }),
         ...(question !== undefined && { question: question.slice(0, Limits.question) }),
-        ...(plan !== undefined && { planLength: plan.length }),
+        ...(plan !== undefined && markPlan(plan)),
       };
       return { outcome, costUsd: costUsd ?? fallbackCostUsd, text: plan ?? report.summary };
     }

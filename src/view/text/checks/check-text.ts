@@ -4,12 +4,13 @@ import { findCauseRow } from '../../../protocol/check-causes.ts';
 import {
   type CheckResult,
   CheckResults,
-  type CheckRow,
   leftToCiResults,
+  maxOldFailureNameLength,
+  maxOldFailureNames,
   type Proof,
   type ProofObstacle,
 } from '../../../protocol/checks.ts';
-import { maxOldFailureNameLength, maxOldFailureNames, type OldFailures } from '../../../protocol/task/old-failures.ts';
+import type { CheckRow, OldFailures } from '../../../protocol/result-details.ts';
 import { joinWords } from '../cause-text.ts';
 
 const resultTexts: Readonly<Record<string, string>> = {

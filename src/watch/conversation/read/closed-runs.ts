@@ -1,9 +1,9 @@
 import { nullIfRefused } from '../../../forge/errors.ts';
 import type { Pull } from '../../../forge/reviews.ts';
 import type { ForgeRepository } from '../../../forge/server.ts';
-import { withConversation } from '../../../protocol/conversation/conversation.ts';
 import { joinPassages } from '../../../protocol/conversation/passages.ts';
 import { toReply, withReply } from '../../../protocol/conversation/replies.ts';
+import { withConversation } from '../../../protocol/stored/requires.ts';
 import { scheduleBranchOf } from '../../../protocol/task/branch-names.ts';
 import type { Draft } from '../../../protocol/task/draft.ts';
 import type { ScheduledRun } from '../../../protocol/task/source.ts';

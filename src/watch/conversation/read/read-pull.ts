@@ -3,9 +3,9 @@
 import { nullIfInaccessible, nullIfNotFound } from '../../../forge/errors.ts';
 import type { Pull } from '../../../forge/reviews.ts';
 import type { ForgeRepository } from '../../../forge/server.ts';
-import { withConversation } from '../../../protocol/conversation/conversation.ts';
 import type { Passage } from '../../../protocol/conversation/passages.ts';
 import { repliesOf, toReply, withReply } from '../../../protocol/conversation/replies.ts';
+import { withConversation } from '../../../protocol/stored/requires.ts';
 import type { Draft } from '../../../protocol/task/draft.ts';
 import { existingBranchOf } from '../../../protocol/task/source.ts';
 import type { Bots } from '../../commands/access/bots.ts';

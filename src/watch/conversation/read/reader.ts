@@ -1,9 +1,9 @@
 import { ForgeError } from '../../../forge/errors.ts';
 import type { ForgeServer } from '../../../forge/server.ts';
-import { conversationOf } from '../../../protocol/conversation/conversation.ts';
 import { passagesOf } from '../../../protocol/conversation/passages.ts';
 import { draftOf } from '../../../protocol/record.ts';
 import { priorityOf } from '../../../protocol/state.ts';
+import { conversationOf } from '../../../protocol/stored/requires.ts';
 import type { Draft } from '../../../protocol/task/draft.ts';
 import { existingBranchOf } from '../../../protocol/task/source.ts';
 import { formatTaskKey } from '../../../protocol/values/task-key.ts';

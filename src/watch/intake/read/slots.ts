@@ -3,8 +3,8 @@
 import type { RepositoryName } from '../../../forge/names.ts';
 import { orderOf } from '../../../protocol/parts/orders.ts';
 import { isTerminal } from '../../../protocol/state.ts';
+import { questionOf } from '../../../protocol/stored/ends.ts';
 import { existingBranchOf } from '../../../protocol/task/source.ts';
-import { questionOf } from '../../../protocol/task-end.ts';
 import type { TaskKey } from '../../../protocol/values/ids.ts';
 import { issueKey, parseIssueKey } from '../../../protocol/values/task-key.ts';
 import { watchKeyOf } from '../../../protocol/watching/watch.ts';

@@ -6,8 +6,8 @@ import { findPullTemplate } from '../../../../src/agents/prompt/pull-template.ts
 import { formatPullRequest } from '../../../../src/agents/publish/pull-request-text.ts';
 import { withSection } from '../../../../src/forge/text/description.ts';
 import { createVerdict } from '../../../../src/project/judge/verdict.ts';
+import { planQuestion } from '../../../../src/protocol/stored/ends.ts';
 import type { TaskSource } from '../../../../src/protocol/task/source.ts';
-import { planQuestion } from '../../../../src/protocol/task-end.ts';
 import { digestOf } from '../../../../src/protocol/values/attempt/passage-version.ts';
 import type { CommitId } from '../../../../src/protocol/values/ids.ts';
 import { plainPromptOf, taskFor, useFolder } from '../../support.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { noteOverruledEvent } from '../../../../src/protocol/task/overruled.ts';
+import { DecidingEvents } from '../../../../src/protocol/deciding-events.ts';
 import type { Note } from '../../../../src/protocol/values/attempt/notes.ts';
 import { type BlobId, type CommitId, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import { Limits } from '../../../../src/protocol/values/limits.ts';
@@ -131,7 +131,7 @@ describe('what people say about a task', () => {
     for (const { run } of world.running(worker)) world.report(worker, run, readyToPush);
     world.runFor(3_000);
     expect(world.task(worker, task)?.story).toContainEqual(
-      expect.objectContaining({ event: noteOverruledEvent, detail: 'late' }),
+      expect.objectContaining({ event: DecidingEvents.noteOverruled, detail: 'late' }),
     );
   });
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { AgentReport, Job } from '../../../../src/protocol/agent.ts';
 import type { Checkpoint } from '../../../../src/protocol/checkpoint.ts';
-import { withConversation } from '../../../../src/protocol/conversation/conversation.ts';
 import { draftOf } from '../../../../src/protocol/record.ts';
-import { findOldFailures } from '../../../../src/protocol/task/old-failures.ts';
+import { withConversation } from '../../../../src/protocol/stored/requires.ts';
+import { findOldFailures } from '../../../../src/protocol/stored/texts.ts';
 import { type BlobId, type CommitId, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import { promptKey } from '../../../../src/protocol/values/task-key.ts';
 import { type AgentScript, readyToPush } from '../../../sim/pc/script.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { taskJson } from '../../../../src/peer/control/json.ts';
-import { findResultDetails } from '../../../../src/protocol/result-details.ts';
+import { findResultDetails } from '../../../../src/protocol/stored/texts.ts';
 import { World } from '../../../sim/world.ts';
 import { firstTask, five, names } from '../support.ts';
 

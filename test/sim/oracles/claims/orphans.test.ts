@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Command, Reply } from '../../../../src/peer/core/step/io.ts';
+import { DecidingEvents } from '../../../../src/protocol/deciding-events.ts';
 import type { TaskHistoryEvent } from '../../../../src/protocol/summary.ts';
-import { cancelOverruledEvent, noteOverruledEvent } from '../../../../src/protocol/task/overruled.ts';
 import { runIdOf, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import { promptKey } from '../../../../src/protocol/values/task-key.ts';
 import type { Observation, ObservationOf } from '../../observers/observation.ts';
@@ -144,12 +144,12 @@ describe('I38 (requests outlast)', () => {
 
   it('is violated by a result that ignores a request without a warning', () => {
     expect(breaks('I38', ...cancels, shows())).toBe(true);
-    expect(breaks('I38', ...cancels, shows(event(cancelOverruledEvent)))).toBe(false);
+    expect(breaks('I38', ...cancels, shows(event(DecidingEvents.cancelOverruled)))).toBe(false);
     expect(breaks('I38', ...notes, shows())).toBe(true);
-    expect(breaks('I38', ...notes, shows(event(noteOverruledEvent)))).toBe(false);
+    expect(breaks('I38', ...notes, shows(event(DecidingEvents.noteOverruled)))).toBe(false);
   });
 
   it('is violated by a false warning', () => {
-    expect(breaks('I38', shows(event(cancelOverruledEvent)))).toBe(true);
+    expect(breaks('I38', shows(event(DecidingEvents.cancelOverruled)))).toBe(true);
   });
 });

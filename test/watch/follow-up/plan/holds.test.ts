@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { CheckRow } from '../../../../src/protocol/checks.ts';
+import type { CheckRow } from '../../../../src/protocol/result-details.ts';
 import { isHeld } from '../../../../src/view/concerns/holds.ts';
 import type { TaskJson } from '../../../../src/view/task-json.ts';
 import type { Work } from '../../../../src/view/work.ts';

@@ -1,5 +1,7 @@
 /** An approval covers the mesh's repairs only while they keep the approved change, and what they merge from the base branch. */
+
 import type { Repair, RepairEffect } from '../../../../forge/pulls/pull-commits.ts';
+import { DecidingEvents } from '../../../../protocol/deciding-events.ts';
 import type { CommitId } from '../../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../../protocol/values/task-key.ts';
 import type { EndOfApproval } from '../../../../view/merge-reason.ts';
@@ -53,7 +55,7 @@ export function* findPushedRepair(input: PlanInput, { key, result, history }: Ta
   const { kind, id } = parsePullKey(key)?.event ?? {};
   if (kind !== 'conflict' && kind !== 'checks') return null;
   // A task that fails or is stopped after its push has no result.
-  if (result === null && !history.some(({ event }) => event === 'publishing')) return null;
+  if (result === null && !history.some(({ event }) => event === DecidingEvents.publishing)) return null;
   const start = id as CommitId;
   const heads = (yield* listHeads(input)).map(({ commit }) => commit);
   const to = result?.commit ?? heads.find((_, index) => heads[index - 1] === start) ?? start;

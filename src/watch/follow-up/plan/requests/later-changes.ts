@@ -1,7 +1,7 @@
 /** Acts on what the agent of a pull request's open task has not heard. `conversation/unheard.ts` lists the effects. */
 
 import { isMeshPullComment } from '../../../../forge/text/replies.ts';
-import { storedReasons } from '../../../../protocol/task-end.ts';
+import { reasonFor } from '../../../../protocol/stored/ends.ts';
 import type { Note } from '../../../../protocol/values/attempt/notes.ts';
 import { wallMs } from '../../../../protocol/values/ids.ts';
 import { parsePullKey } from '../../../../protocol/values/task-key.ts';
@@ -34,8 +34,8 @@ export function planLaterChanges(input: PlanInput): PullAction | null {
   const isFresh = isFollowUp && task.startedAt === undefined && !task.hasEarlierWork;
   const withdraw = (reason: string): PullAction => ({ type: 'withdraw', id: 'withdraw', key, reason });
   if (decision === 'end' || (isFresh && !outlivesItsComments && deleted.some(({ role }) => role === 'request')))
-    return withdraw(storedReasons.withdrawal);
-  if (isFresh && hasEditedRequest(task, input)) return withdraw(storedReasons['request-edited']);
+    return withdraw(reasonFor('withdrawal'));
+  if (isFresh && hasEditedRequest(task, input)) return withdraw(reasonFor('request-edited'));
 
   const tell = (note: Note, isEdit = false): PullAction | null =>
     note.text === ''

@@ -4,9 +4,9 @@
  * ended. Other code reads the phase itself. Stamps, ranks and retention must, because every version has to agree on them.
  */
 
-import type { TaskResult, TaskState, TerminalPhase } from './state.ts';
-import type { TaskId } from './values/ids.ts';
-import { unknownEndReason } from './values/names.ts';
+import type { TaskResult, TaskState, TerminalPhase } from '../state.ts';
+import type { TaskId } from '../values/ids.ts';
+import { unknownEndReason } from '../values/names.ts';
 
 /** If an end `isResumable`, the saved work stays, and the next round continues it. */
 export type TaskEnd =
@@ -25,8 +25,11 @@ export type TaskEnd =
   /** The mesh has ended the task, for one of the `storedReasons`. It is resumable if there was work to keep. */
   | { readonly type: MeshCancel; readonly reason: string; readonly isResumable: boolean };
 
-/** These sentences are stored, so they must never change. The same holds for `planQuestion` and `takeoverPrefix`. */
-export const storedReasons = {
+/**
+ * These sentences are stored, so they must never change. The same holds for `planQuestion` and `takeoverPrefix`. Add
+ * none: a new end gets a field with a typed cause.
+ */
+const storedReasons = {
   /** The only comment that asked for the task was deleted. */
   withdrawal: 'its request was deleted',
   /** A request was edited before its follow-up had started, so a new follow-up replaces the task. */
@@ -42,12 +45,19 @@ export const storedReasons = {
   /** The task was waiting, and its next round continues with the model that a person has chosen. */
   'model-changed': 'a person has chosen another model',
 } as const;
-type MeshCancel = keyof typeof storedReasons;
+export type MeshCancel = keyof typeof storedReasons;
+
+/** Returns the reason with which `endOf` recognizes this type of end. */
+export const reasonFor = (type: MeshCancel): string => storedReasons[type];
 
 export const planQuestion = 'Do you approve my plan?';
+export const isPlanQuestion = (question: string): boolean => question === planQuestion;
 const takeoverPrefix = 'a person continues the work on ';
 
 export const formatTakeoverReason = (pcName: string): string => `${takeoverPrefix}${pcName}`;
+
+/** Returns what makes a question a plan in an attempt's outcome. */
+export const markPlan = (plan: string): { readonly planLength: number } => ({ planLength: plan.length });
 
 /** Returns the length of the plan with which the task has ended, or null if it has presented none. */
 export function planLengthOf({ attempts }: TaskState): number | null {
@@ -70,7 +80,7 @@ export function decodeEnd(phase: TerminalPhase, hasPlan?: boolean): TaskEnd {
     return { type: 'duplicate', of: phase.duplicateOf, isResumable: false };
   if (phase.name === 'failed' && phase.question !== undefined) {
     const { question } = phase;
-    return { type: (hasPlan ?? question === planQuestion) ? 'plan' : 'question', question, isResumable: true };
+    return { type: (hasPlan ?? isPlanQuestion(question)) ? 'plan' : 'question', question, isResumable: true };
   }
   const { reason } = phase;
   const isResumable = phase.name === 'failed';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { initialState, type Outcome, type TaskState, type TerminalPhase } from '../../src/protocol/state.ts';
-import { decodeEnd, endOf, type TaskEnd } from '../../src/protocol/task-end.ts';
-import { type PeerId, type TaskId, wallMs } from '../../src/protocol/values/ids.ts';
-import { Limits } from '../../src/protocol/values/limits.ts';
+import { initialState, type Outcome, type TaskState, type TerminalPhase } from '../../../src/protocol/state.ts';
+import { decodeEnd, endOf, type TaskEnd } from '../../../src/protocol/stored/ends.ts';
+import { type PeerId, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
+import { Limits } from '../../../src/protocol/values/limits.ts';
 
 const failed = (reason: string, question?: string): TerminalPhase => ({ name: 'failed', reason, question });
 const cancelled = (reason: string, duplicateOf: TaskId | null = null): TerminalPhase => ({
