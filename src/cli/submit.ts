@@ -6,7 +6,7 @@ import type { ControlClient } from '../peer/control/client.ts';
 import type { Draft } from '../protocol/task/draft.ts';
 import { formatRepository, type Repository } from '../protocol/task/repository.ts';
 import { formatTaskKey } from '../protocol/values/task-key.ts';
-import { warnAboutRepeating } from '../view/follow-ups.ts';
+import { warnAboutRepeating } from '../view/task/follow-ups.ts';
 import { sanitizeTitle, taskName } from '../view/text/task-name.ts';
 import { connectToMesh } from './connection.ts';
 import type { Context } from './context.ts';

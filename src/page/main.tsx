@@ -3,9 +3,9 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/ho
 import { pluralize } from '../base/console-text.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 import { filterGroups } from '../view/filter.ts';
-import { workTitleOf } from '../view/follow-ups.ts';
 import { groupWork } from '../view/groups.ts';
 import { markBlockingAnswers } from '../view/notices/waiting-issues.ts';
+import { workTitleOf } from '../view/task/follow-ups.ts';
 import { createNameLookup } from '../view/text/task-text.ts';
 import { piecesOfWork, workWithStep } from '../view/work.ts';
 import { canAct, signIn } from './api.ts';

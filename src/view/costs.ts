@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { peerIdSchema } from '../protocol/values/ids.ts';
 import { addUsd, remainingUsd } from '../protocol/values/money.ts';
 import { isRecheck } from '../protocol/values/task-key.ts';
-import { listStartedAttempts } from './attempts.ts';
+import { listStartedAttempts } from './task/attempts.ts';
 import { costUsdSchema, type TaskJson } from './task-json.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { type QueuedTask, queueOrderOf } from '../election/placement/queue.ts';
-import { findPendingMove } from './attempts.ts';
+import { findPendingMove } from './task/attempts.ts';
 import type { TaskJson } from './task-json.ts';
 import { findRepairState, isApprovedButBlocked, isMerging, type Work } from './work.ts';
 

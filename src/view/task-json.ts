@@ -8,7 +8,7 @@ import { resultFactsShape } from '../protocol/result-facts.ts';
 import { commitIdSchema, peerIdSchema, taskIdSchema } from '../protocol/values/ids.ts';
 import { Priorities, TriggerEvents } from '../protocol/values/names.ts';
 import { MergeWaits } from '../protocol/watching/merging.ts';
-import { Statuses } from './statuses.ts';
+import { Statuses } from './task/statuses.ts';
 
 export const timestampSchema = z.iso.datetime();
 export const costUsdSchema = z.number().nonnegative().nullable();

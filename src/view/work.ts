@@ -5,15 +5,15 @@
 
 import { addUsd } from '../protocol/values/money.ts';
 import { isRecheck, parseIssueKey, parsePullKey } from '../protocol/values/task-key.ts';
-import { findCurrentRefusal } from './api-refusals.ts';
 import { type Concern, findAcceptableHold, hasConcern, listConcerns } from './concerns/concerns.ts';
 import { addsToBranch, type Head, hasWaitedInVain, headOf, isBad, removesTests } from './concerns/head.ts';
 import { isHeld, mayHideFailure } from './concerns/holds.ts';
 import { withKeptRemovals } from './concerns/kept-removals.ts';
-import { endTypeOf } from './end-type.ts';
 import type { MergeReasonType } from './merge-reason.ts';
 import { findParts, isInParts, type PartWith } from './parts.ts';
-import type { Status } from './statuses.ts';
+import { findCurrentRefusal } from './task/api-refusals.ts';
+import { endTypeOf } from './task/end-type.ts';
+import type { Status } from './task/statuses.ts';
 import type { PullJson, TaskJson } from './task-json.ts';
 import { rowOf } from './text/merge/merge-table.ts';
 import { polledReasonOf } from './text/merge/merge-text.ts';

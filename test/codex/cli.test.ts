@@ -2,7 +2,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync 
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, inject, test, vi } from 'vitest';
-import { readChatGptAccount } from '../../src/agents/executors/codex/account.ts';
+import { readChatGptAccount } from '../../src/agents/executors/codex/login/account.ts';
 import { readCodexSettings } from '../../src/agents/executors/codex/settings.ts';
 import type { Lookup } from '../../src/sandbox/network/dial.ts';
 import { killAll, useBench } from '../contracts/executor.ts';

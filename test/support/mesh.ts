@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { ControlClient, ControlError } from '../../src/peer/control/client.ts';
 import { errorJsonSchema, type StatusJson } from '../../src/peer/control/schemas/peer.ts';
 import { socketPath } from '../../src/peer/home/socket.ts';
-import { withStatus } from '../../src/view/status.ts';
+import { withStatus } from '../../src/view/task/status.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { type CliOptions, type CliResult, CliRun, type Env, runCli } from './cli.ts';
 import { findLeaks, secretsOf } from './secrets/leaks.ts';

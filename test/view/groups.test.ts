@@ -4,7 +4,7 @@ import { describeTask } from '../../src/cli/output/describe-task.ts';
 import { describeTasks } from '../../src/cli/output/describe-tasks.ts';
 import { taskJson } from '../../src/peer/control/json.ts';
 import { allocateLines, type GroupName, groupWork, rowsOf } from '../../src/view/groups.ts';
-import { withStatus } from '../../src/view/status.ts';
+import { withStatus } from '../../src/view/task/status.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { workLabel } from '../../src/view/text/status-label.ts';
 import { splitQuestion } from '../../src/view/text/task-text.ts';

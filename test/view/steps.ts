@@ -1,6 +1,6 @@
 import { taskJson } from '../../src/peer/control/json.ts';
 import type { CommitId } from '../../src/protocol/values/ids.ts';
-import { withStatus } from '../../src/view/status.ts';
+import { withStatus } from '../../src/view/task/status.ts';
 import type { PullJson, TaskJson } from '../../src/view/task-json.ts';
 import { makeView } from '../peer/control/fake-service.ts';
 

@@ -9,7 +9,7 @@ import { Limits } from '../../protocol/values/limits.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { addsToBranch } from '../../view/concerns/head.ts';
-import { warnAboutRepeating } from '../../view/follow-ups.ts';
+import { warnAboutRepeating } from '../../view/task/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import { piecesOfWork, placeOf, workWithStep } from '../../view/work.ts';

@@ -3,7 +3,7 @@ import { ExitCodes, failedError } from '../../base/exit.ts';
 import { ControlError } from '../../peer/control/client.ts';
 import { createChoiceParser } from '../../peer/home/settings/flag-parsers.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
-import { Statuses } from '../../view/statuses.ts';
+import { Statuses } from '../../view/task/statuses.ts';
 import { joinWords } from '../../view/text/cause-text.ts';
 import { createNameLookup, latestWebUrlOf, statusWord } from '../../view/text/task-text.ts';
 import { findShownStep } from '../../view/work.ts';

@@ -1,7 +1,7 @@
 import { formatElapsed, pluralize } from '../../base/console-text.ts';
 import { dayMs } from '../../protocol/values/durations.ts';
 import { agentUseOf, type CostRow, dayText, sumRows } from '../../view/costs.ts';
-import { workSubjectOf, workTitleOf } from '../../view/follow-ups.ts';
+import { workSubjectOf, workTitleOf } from '../../view/task/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { costText, type PeerNameLookup } from '../../view/text/task-text.ts';
 import { piecesOfWork } from '../../view/work.ts';

@@ -1,4 +1,4 @@
-import { isAboutBusyRefusal, ordinalOf } from '../../view/attempts.ts';
+import { isAboutBusyRefusal, ordinalOf } from '../../view/task/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { explainPlacement } from '../../view/text/placement/placement-reason.ts';
 import { attemptText, type PeerNameLookup } from '../../view/text/task-text.ts';

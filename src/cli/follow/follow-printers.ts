@@ -1,10 +1,10 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
-import { currentProgressOf } from '../../view/attempts.ts';
 import { reportOn } from '../../view/report/report.ts';
 import { rowText } from '../../view/report/row.ts';
 import { shownResultOf } from '../../view/report/shown-result.ts';
+import { currentProgressOf } from '../../view/task/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { passText } from '../../view/text/checks/check-text.ts';
 import { extraUsageNotice } from '../../view/text/extra-usage-text.ts';

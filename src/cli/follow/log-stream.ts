@@ -12,7 +12,7 @@ import {
   listStartedAttempts,
   wasRefusedAsBusy,
   wasRefusedBeforeStart,
-} from '../../view/attempts.ts';
+} from '../../view/task/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { explainWait } from '../../view/text/placement/wait-reason.ts';
 import { attemptName, createNameLookup, isEnded, outcomeText, statusWord } from '../../view/text/task-text.ts';

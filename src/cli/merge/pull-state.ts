@@ -21,7 +21,7 @@ import {
   readPullChecks,
   toDiscussion,
 } from '../../watch/follow-up/open-pull.ts';
-import { listBotFindings } from '../../watch/follow-up/plan/merge/forge-warnings.ts';
+import { listBotFindings } from '../../watch/follow-up/plan/merge/warnings/forge-warnings.ts';
 
 /** What the forge says about an open pull request, its issue and the parent issue. */
 export interface PullState {

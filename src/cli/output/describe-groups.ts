@@ -1,10 +1,10 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { shorten, widthOf } from '../../base/text/width.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
-import { followUpStateOf } from '../../view/follow-ups.ts';
 import { allocateLines, groupHeadings, groupWork, type WorkRow } from '../../view/groups.ts';
 import type { MeshStatus } from '../../view/notices/mesh-status.ts';
 import { markBlockingAnswers } from '../../view/notices/waiting-issues.ts';
+import { followUpStateOf } from '../../view/task/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { queueTexts } from '../../view/text/placement/queue-text.ts';
 import { explainWait } from '../../view/text/placement/wait-reason.ts';

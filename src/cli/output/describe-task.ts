@@ -3,17 +3,17 @@ import { workMissingEvent } from '../../protocol/checkpoint.ts';
 import { DecidingEvents } from '../../protocol/deciding-events.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { parseIssueKey } from '../../protocol/values/task-key.ts';
+import { rowsOf } from '../../view/groups.ts';
+import { leaderText } from '../../view/report/auction-rows.ts';
+import { reportOn } from '../../view/report/report.ts';
+import { messageTitles, type ReportRow, rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
 import {
   type Attempt,
   listShownAttempts,
   listStartedAttempts,
   ordinalOf,
   wasRefusedBeforeStart,
-} from '../../view/attempts.ts';
-import { rowsOf } from '../../view/groups.ts';
-import { leaderText } from '../../view/report/auction-rows.ts';
-import { reportOn } from '../../view/report/report.ts';
-import { messageTitles, type ReportRow, rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
+} from '../../view/task/attempts.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
 import { fixLabelOf, verdictText } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';

@@ -1,6 +1,6 @@
 import { formatElapsed, sanitizeLine } from '../../base/console-text.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
-import { countAttempts } from '../../view/attempts.ts';
+import { countAttempts } from '../../view/task/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { priorityText } from '../../view/text/placement/queue-text.ts';
 import { adviseOnWait, describeRefusal, explainWait, formatWaitReason } from '../../view/text/placement/wait-reason.ts';

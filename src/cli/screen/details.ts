@@ -2,11 +2,11 @@ import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
 import { shorten, wrapToFit } from '../../base/text/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
-import { listShownAttempts } from '../../view/attempts.ts';
-import { taskSubjectOf } from '../../view/follow-ups.ts';
 import type { PeerJson } from '../../view/peer-json.ts';
 import { reportOn } from '../../view/report/report.ts';
 import { type ReportRow, rowMakerFor, rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
+import { listShownAttempts } from '../../view/task/attempts.ts';
+import { taskSubjectOf } from '../../view/task/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { listQuotas } from '../../view/text/models/quota-text.ts';
 import {

@@ -1,4 +1,4 @@
-import { listShownAttempts } from '../../view/attempts.ts';
+import { listShownAttempts } from '../../view/task/attempts.ts';
 import { webUrlOf } from '../../view/text/task-text.ts';
 import { layoutOf } from './layout.ts';
 import { type Cursor, moveCursor } from './list.ts';

@@ -1,7 +1,7 @@
 import type { PeersJson } from '../../peer/control/schemas/peer.ts';
-import { latestShownNumberOf } from '../../view/attempts.ts';
 import type { Group } from '../../view/groups.ts';
 import type { MeshNotice } from '../../view/notices/mesh-notices.ts';
+import { latestShownNumberOf } from '../../view/task/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded, type PeerNameLookup } from '../../view/text/task-text.ts';
 import type { TitleFormatter } from '../../view/text/titles.ts';

@@ -1,8 +1,8 @@
 import { formatLocalTime, pluralize } from '../../base/console-text.ts';
 import { shorten, widthOf, wrapToFit } from '../../base/text/width.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
-import { latestShownNumberOf } from '../../view/attempts.ts';
 import { listAuctionRows } from '../../view/report/auction-rows.ts';
+import { latestShownNumberOf } from '../../view/task/attempts.ts';
 import { attemptName } from '../../view/text/task-text.ts';
 import { fieldLines, peerDetailLines, workFields } from './details.ts';
 import { layoutOf } from './layout.ts';

@@ -7,7 +7,7 @@ import { findSetting } from '../../peer/home/settings/table.ts';
 import type { PeerService } from '../../peer/service.ts';
 import { activePhase, endTimeOf } from '../../protocol/state.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
-import { findLastingRefusal } from '../../view/api-refusals.ts';
+import { findLastingRefusal } from '../../view/task/api-refusals.ts';
 import { piecesOfWork, type Work } from '../../view/work.ts';
 import type { Channel } from './channels.ts';
 import { type News, type Notice, newsOf, outageTopic, toNotice } from './notice.ts';

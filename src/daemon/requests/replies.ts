@@ -10,7 +10,7 @@ import type { PeerService } from '../../peer/service.ts';
 import type { ContinuedBranch } from '../../protocol/task/source.ts';
 import type { TaskId } from '../../protocol/values/ids.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
-import { recheckHint, warnAboutRepeating } from '../../view/follow-ups.ts';
+import { recheckHint, warnAboutRepeating } from '../../view/task/follow-ups.ts';
 import { findAskingTask, piecesOfWork, workWithStep } from '../../view/work.ts';
 import type { ReplyDecision } from '../../watch/replies/decide.ts';
 import { formatReplyRefusal, type ReplyRefusal } from '../../watch/replies/refusals.ts';

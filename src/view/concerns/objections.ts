@@ -19,7 +19,7 @@ import {
   haveChecksPassed,
   isConclusive,
 } from '../../protocol/watching/merging.ts';
-import { hasMovedWork } from '../attempts.ts';
+import { hasMovedWork } from '../task/attempts.ts';
 import type { TaskJson } from '../task-json.ts';
 import { isFixedBesideWait, isFixedBy, isFixedDespiteSkips } from './fixed-checks.ts';
 

@@ -1,5 +1,5 @@
 import { formatLocalTime } from '../../base/console-text.ts';
-import { listStartedAttempts } from '../attempts.ts';
+import { listStartedAttempts } from '../task/attempts.ts';
 import type { TaskJson } from '../task-json.ts';
 import { bidText, rankOf, specialtyLabel, specialtyText } from '../text/placement/auction-text.ts';
 import { isEnded, outcomeText, type PeerNameLookup } from '../text/task-text.ts';

@@ -2,11 +2,11 @@ import { formatElapsed, formatLocalTime, pluralize, sanitizeName } from '../../b
 import { formatUsd } from '../../protocol/values/money.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { parsePullKey } from '../../protocol/values/task-key.ts';
-import { currentProgressOf } from '../attempts.ts';
 import { hasConcern } from '../concerns/concerns.ts';
 import { type Head, holdCauseOf, settingsNotesOf } from '../concerns/head.ts';
 import { agentUseOf } from '../costs.ts';
 import { totalCostOf } from '../parts.ts';
+import { currentProgressOf } from '../task/attempts.ts';
 import type { TaskJson } from '../task-json.ts';
 import { objectionAdviceText, waitAdviceText } from '../text/checks/wait-text.ts';
 import { describeMergeByHand } from '../text/merge/by-hand.ts';

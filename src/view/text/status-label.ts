@@ -1,9 +1,9 @@
 import { formatElapsed, formatLocalTime } from '../../base/console-text.ts';
-import { countTries, findPendingMove, hasMovedWork } from '../attempts.ts';
 import { isBad } from '../concerns/head.ts';
-import { awaitsAgent, followUpStateOf } from '../follow-ups.ts';
 import { type GroupName, pullTrackingMs, type WorkRow } from '../groups.ts';
 import { isInParts } from '../parts.ts';
+import { countTries, findPendingMove, hasMovedWork } from '../task/attempts.ts';
+import { awaitsAgent, followUpStateOf } from '../task/follow-ups.ts';
 import type { PullJson, TaskJson } from '../task-json.ts';
 import { findRepairState, lastChangeTimeOf, type Work } from '../work.ts';
 import { verdictText } from './checks/verdict-text.ts';

@@ -1,6 +1,6 @@
 import { parseIssueKey, parsePullKey } from '../../protocol/values/task-key.ts';
-import { workTitleOf } from '../follow-ups.ts';
 import type { WorkRow } from '../groups.ts';
+import { workTitleOf } from '../task/follow-ups.ts';
 import type { TaskJson } from '../task-json.ts';
 
 /** With `namesWork`, the title is that of the task's whole piece of work. */

@@ -8,7 +8,7 @@ import type { Part } from '../../protocol/parts/sections.ts';
 import type { PartState } from '../../protocol/parts/status.ts';
 import { reasonFor } from '../../protocol/stored/ends.ts';
 import type { CommitId, TaskId } from '../../protocol/values/ids.ts';
-import { endTypeOf } from '../../view/end-type.ts';
+import { endTypeOf } from '../../view/task/end-type.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import type { Work } from '../../view/work.ts';

@@ -10,7 +10,7 @@ import { findingsMarkerPrefix, onceMarker, progressMarker } from '../../forge/te
 import type { Comment } from '../../forge/tracker.ts';
 import { isRecheck, parseIssueKey, parseTaskKey } from '../../protocol/values/task-key.ts';
 import { type Watch, watchKeyOf } from '../../protocol/watching/watch.ts';
-import { endTypeOf } from '../../view/end-type.ts';
+import { endTypeOf } from '../../view/task/end-type.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import { lastChangeTimeOf, piecesOfWork, type Work } from '../../view/work.ts';

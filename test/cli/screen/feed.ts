@@ -3,7 +3,7 @@ import type { ControlEvent } from '../../../src/peer/control/client.ts';
 import { taskJson } from '../../../src/peer/control/json.ts';
 import { type StatusJson, statusJsonSchema } from '../../../src/peer/control/schemas/peer.ts';
 import { statusJson } from '../../../src/peer/control/status-json.ts';
-import { withStatus } from '../../../src/view/status.ts';
+import { withStatus } from '../../../src/view/task/status.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { FakeService, makeView } from '../../peer/control/fake-service.ts';
 

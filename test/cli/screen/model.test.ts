@@ -8,7 +8,7 @@ import { taskJson } from '../../../src/peer/control/json.ts';
 import { statusJson } from '../../../src/peer/control/status-json.ts';
 import { assign } from '../../../src/protocol/state.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import { withStatus } from '../../../src/view/status.ts';
+import { withStatus } from '../../../src/view/task/status.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { followUp, pushed, step } from '../../view/steps.ts';

@@ -15,7 +15,7 @@ import type { StatusJson } from '../../../src/peer/control/schemas/peer.ts';
 import { statusJson } from '../../../src/peer/control/status-json.ts';
 import { assign, endAttempt } from '../../../src/protocol/state.ts';
 import { type CommitId, type PeerId, wallMs } from '../../../src/protocol/values/ids.ts';
-import { withStatus } from '../../../src/view/status.ts';
+import { withStatus } from '../../../src/view/task/status.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { healthyStatus } from '../../view/notices.ts';

@@ -3,7 +3,7 @@ import { assign, cancel, endAttempt, initialState } from '../../../src/protocol/
 import { type CommitId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { pullKey } from '../../../src/protocol/values/task-key.ts';
 import type { WatchKey } from '../../../src/protocol/watching/watch.ts';
-import { recheckHint } from '../../../src/view/follow-ups.ts';
+import { recheckHint } from '../../../src/view/task/follow-ups.ts';
 import { alpha, endedAs, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { CliWorld } from '../world.ts';
 

@@ -8,7 +8,7 @@ import type { Advert } from '../../../src/protocol/mesh/hello.ts';
 import { cancel, initialState } from '../../../src/protocol/state.ts';
 import type { Draft } from '../../../src/protocol/task/draft.ts';
 import { type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
-import { recheckHint } from '../../../src/view/follow-ups.ts';
+import { recheckHint } from '../../../src/view/task/follow-ups.ts';
 import { endedAs, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { type FakeGitHub, startFakeGitHub } from '../../support/fake-github/server.ts';
 import { GitCalls } from '../../support/git/git-calls.ts';

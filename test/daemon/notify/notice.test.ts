@@ -5,7 +5,7 @@ import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { Cause, DeclineGroup } from '../../../src/protocol/causes.ts';
 import { initialState, type Phase } from '../../../src/protocol/state.ts';
 import type { TaskId, TaskKey } from '../../../src/protocol/values/ids.ts';
-import { withStatus } from '../../../src/view/status.ts';
+import { withStatus } from '../../../src/view/task/status.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
 import { makeView } from '../../peer/control/fake-service.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { describeTask } from '../../../src/cli/output/describe-task.ts';
 import { newsOf } from '../../../src/daemon/notify/notice.ts';
 import { MergeWaits } from '../../../src/protocol/watching/merging.ts';
-import { warnAboutRepeating } from '../../../src/view/follow-ups.ts';
+import { warnAboutRepeating } from '../../../src/view/task/follow-ups.ts';
 import type { PullJson, TaskJson } from '../../../src/view/task-json.ts';
 import { mergeReasonTypes, rowOf } from '../../../src/view/text/merge/merge-table.ts';
 import { describeMergeReason } from '../../../src/view/text/merge/merge-text.ts';

@@ -9,7 +9,6 @@ import type { LaunchOptions } from '../cli/driver.ts';
 import { createLaunchFolder } from '../cli/launch-folder.ts';
 import { hasLoginSandbox, type LaunchContext } from '../executor.ts';
 import { readRepositoryGuidance } from '../guidance.ts';
-import { type CodexModelAccess, setUpUserLoginAccess } from './access.ts';
 import {
   type CodexSandbox,
   describeBuiltInSandbox,
@@ -17,7 +16,8 @@ import {
   probeBuiltInSandbox,
 } from './built-in-sandbox.ts';
 import type { CodexVersion } from './capabilities.ts';
-import { environmentId, setUpLoginSandbox } from './login-sandbox.ts';
+import { type CodexModelAccess, setUpUserLoginAccess } from './login/access.ts';
+import { environmentId, setUpLoginSandbox } from './login/login-sandbox.ts';
 import type { ModelConfig } from './model.ts';
 import { prepareSession } from './session.ts';
 import type { CodexSettings } from './settings.ts';

@@ -12,7 +12,7 @@ import {
   uuidPattern,
   withFields,
 } from '../cli/conversation-store.ts';
-import { readUserConfig } from './login.ts';
+import { readUserConfig } from './login/login.ts';
 import { readCodexSettings } from './settings.ts';
 
 /** The first line of a transcript. */

@@ -1,8 +1,8 @@
 import { codexProfile } from '../../../base/agents/profiles.ts';
 import type { AgentDescriptor } from '../descriptor.ts';
-import { findCodexAccount } from './account.ts';
 import { codexConversations } from './conversations.ts';
 import { CodexExecutor } from './executor.ts';
+import { findCodexAccount } from './login/account.ts';
 import { readCodexSettings } from './settings.ts';
 
 export const codexDescriptor: AgentDescriptor = {

@@ -27,12 +27,12 @@ import type {
 } from '../executor.ts';
 import { hasLoginSandbox, turnLimitOutcome } from '../executor.ts';
 import { isFreeModel, type SelfHostedModel } from '../self-hosted-model.ts';
-import { codexLoginNames, codexProxyAccess } from './access.ts';
 import { type CodexVersion, codex, probeCodexVersion } from './capabilities.ts';
 import { buildCodexCommand } from './command.ts';
 import { findCodex } from './executable.ts';
-import { placeholderKey, readUserConfig, resolveCodexLogin } from './login.ts';
-import { probeEnvironments } from './login-sandbox.ts';
+import { codexLoginNames, codexProxyAccess } from './login/access.ts';
+import { placeholderKey, readUserConfig, resolveCodexLogin } from './login/login.ts';
+import { probeEnvironments } from './login/login-sandbox.ts';
 import { chooseModelConfig, limitEffort, type ModelConfig, toCodexModel } from './model.ts';
 import { toCodexOutcome, toQuotaOutcome } from './outcome.ts';
 import { CodexTranscript } from './output/transcript.ts';

@@ -1,7 +1,7 @@
 import { groupDeclines } from '../../../election/placement/placement.ts';
 import { generalistMatch, ScoreCriteria } from '../../../election/placement/score.ts';
 import { wallMs } from '../../../protocol/values/ids.ts';
-import { hasMovedWork } from '../../attempts.ts';
+import { hasMovedWork } from '../../task/attempts.ts';
 import type { BidJson, TaskJson } from '../../task-json.ts';
 import { joinWords } from '../cause-text.ts';
 import type { PeerNameLookup } from '../task-text.ts';

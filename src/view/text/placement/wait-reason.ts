@@ -6,7 +6,7 @@ import { defaultTiming } from '../../../protocol/timing.ts';
 import { transientAgentCauses } from '../../../protocol/values/attempt/transient-causes.ts';
 import { compareStrings } from '../../../protocol/values/compare-strings.ts';
 import { shortTaskId } from '../../../protocol/values/short-ids.ts';
-import { findCurrentRefusal } from '../../api-refusals.ts';
+import { findCurrentRefusal } from '../../task/api-refusals.ts';
 import type { TaskJson } from '../../task-json.ts';
 import { joinWords, type StallInfo, stallText } from '../cause-text.ts';
 import { adviseOnAgentWait } from '../models/model-text.ts';

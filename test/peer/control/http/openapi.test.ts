@@ -13,7 +13,7 @@ import { noWatchService } from '../../../../src/peer/control/watches.ts';
 import { assign, initialState } from '../../../../src/protocol/state.ts';
 import { wallMs } from '../../../../src/protocol/values/ids.ts';
 import { watchKeyOf } from '../../../../src/protocol/watching/watch.ts';
-import { Statuses } from '../../../../src/view/statuses.ts';
+import { Statuses } from '../../../../src/view/task/statuses.ts';
 import { mergeReasonTypes } from '../../../../src/view/text/merge/merge-table.ts';
 import { beta, draft, endedAs, FakeService, makeView } from '../fake-service.ts';
 import { fitting, type Schema } from './arbitrary.ts';

@@ -2,8 +2,8 @@
 // @module-tag promise (a label becomes a merged pull request)
 
 import { expect, onTestFinished, test, vi } from 'vitest';
-import * as resultWarnings from '../../../../src/watch/follow-up/plan/merge/result-warnings.ts';
 import * as mergeStatus from '../../../../src/watch/follow-up/plan/merge/status.ts';
+import * as resultWarnings from '../../../../src/watch/follow-up/plan/merge/warnings/result-warnings.ts';
 import type { Fate } from '../agents.ts';
 import type { StoredPull } from '../forge.ts';
 import type { WeekWorld } from '../world.ts';

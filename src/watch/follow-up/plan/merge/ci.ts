@@ -7,11 +7,11 @@ import { facts } from '../../facts/table.ts';
 import type { OpenPull } from '../../open-pull.ts';
 import type { PlanInput } from '../input.ts';
 import { awaitsRerun } from '../outages.ts';
-import { isAccepted, type KeyedWarning, withKey } from './acceptance.ts';
 import { type ApprovalState, approvalOf } from './approval.ts';
 import { findLastPushTime, listHeads } from './heads.ts';
 import { isExpected, listAbsentChecks, listEarlierCommits, mayCiStillStart, type OpenCheck } from './missing-checks.ts';
 import { findMissingChecks } from './requirements.ts';
+import { isAccepted, type KeyedWarning, withKey } from './warnings/acceptance.ts';
 
 export interface CiState {
   readonly blocker: MergeReason | null;

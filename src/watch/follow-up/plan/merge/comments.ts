@@ -12,7 +12,6 @@ import type { Rule } from '../../facts/fact.ts';
 import { facts } from '../../facts/table.ts';
 import type { PlanInput } from '../input.ts';
 import { commentOnce, formatCodeSpans, type PullAction } from '../steps.ts';
-import { areListed, groupWarnings, type KeyedWarning } from './acceptance.ts';
 import {
   type Approval,
   approvalOf,
@@ -24,6 +23,7 @@ import {
 } from './approval.ts';
 import { type MergeDecision, reasonsForPush } from './decide.ts';
 import { describeNeeds } from './status.ts';
+import { areListed, groupWarnings, type KeyedWarning } from './warnings/acceptance.ts';
 
 /** Names the commit, so that the comment stays true after a repair. */
 const notMerged = ({ pull }: PlanInput): string => `**issue-mesh** has not merged commit ${pull.head.slice(0, 7)}.`;

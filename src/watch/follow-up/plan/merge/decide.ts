@@ -21,7 +21,6 @@ import type { NeededRepair } from '../merge-line/arrange.ts';
 import { isRepairUpToLine, judgeUnattendedRepair } from '../merge-line/repairs.ts';
 import { canRecheck, endOf, findOpenRecheck, isBaseTooBusy, isVerdictCurrent } from '../recheck.ts';
 import { hasOpenBotFindings } from '../requests/review-bots.ts';
-import { groupWarnings, type KeyedWarning } from './acceptance.ts';
 import {
   type ApprovalState,
   approvalOf,
@@ -32,12 +31,13 @@ import {
   wasReportedAsCancelled,
 } from './approval.ts';
 import { isCiOverdue, judgeCi } from './ci.ts';
-import { listSettingsWarnings } from './edited-settings.ts';
-import { listForgeWarnings } from './forge-warnings.ts';
 import { findLabelObstacle } from './label-evidence.ts';
 import { listAgentRepairs } from './repair-loss.ts';
 import { listRequirements } from './requirements.ts';
-import { isHoldAccepted, listResultWarnings, mayAcceptHold } from './result-warnings.ts';
+import { groupWarnings, type KeyedWarning } from './warnings/acceptance.ts';
+import { listSettingsWarnings } from './warnings/edited-settings.ts';
+import { listForgeWarnings } from './warnings/forge-warnings.ts';
+import { isHoldAccepted, listResultWarnings, mayAcceptHold } from './warnings/result-warnings.ts';
 
 export interface MergeDecision {
   /** The first reason why the pull request cannot be merged. Null if the mesh merges it now. */

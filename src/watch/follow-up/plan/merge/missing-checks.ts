@@ -2,8 +2,8 @@
 import type { PullCheck, Push } from '../../../../forge/reviews.ts';
 import type { CommitId } from '../../../../protocol/values/ids.ts';
 import type { PlanInput } from '../input.ts';
-import { type KeyedWarning, withKey } from './acceptance.ts';
 import { missingCheckTimeoutMs } from './requirements.ts';
+import { type KeyedWarning, withKey } from './warnings/acceptance.ts';
 
 /** A check that has no result. Once it is overdue, the mesh stops waiting and warns. */
 export interface OpenCheck extends KeyedWarning {

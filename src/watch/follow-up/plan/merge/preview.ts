@@ -5,12 +5,12 @@ import type { MergeReason } from '../../../../view/merge-reason.ts';
 import type { Rule } from '../../facts/fact.ts';
 import type { PlanInput } from '../input.ts';
 import { planReady } from '../verdict.ts';
-import { groupWarnings, type KeyedWarning } from './acceptance.ts';
 import { type ApprovalState, judgeApprovals } from './approval.ts';
 import { isFailing, judgeCi, listMissingChecks, listOwnFailures } from './ci.ts';
 import { explain } from './comments.ts';
 import { decideMerge, listBlockers, listChangeWarnings, type MergeDecision, rulesBeforeApproval } from './decide.ts';
 import { describeNeeds } from './status.ts';
+import { groupWarnings, type KeyedWarning } from './warnings/acceptance.ts';
 
 export function* previewMerge(read: PlanInput, login: string): Rule<MergePreview> {
   const input = asIfFollowed(read);

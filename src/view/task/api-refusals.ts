@@ -2,9 +2,9 @@
  * A task waits through an outage of its model's API, and needs nobody. But some refusals never end, such as the 429 for a
  * request that exceeds the account's tokens per minute. Only a person can tell the two apart, from the API's message.
  */
-import { Limits } from '../protocol/values/limits.ts';
+import { Limits } from '../../protocol/values/limits.ts';
+import type { TaskJson } from '../task-json.ts';
 import { type Attempt, listStartedAttempts } from './attempts.ts';
-import type { TaskJson } from './task-json.ts';
 
 export const minLastingRefusals = 8;
 export const minLastingRefusalMs = 2 * 3_600_000;

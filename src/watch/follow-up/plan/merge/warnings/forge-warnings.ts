@@ -1,17 +1,17 @@
 /** The warnings that come neither from the mesh's results nor from CI: a review bot's verdict, and removed commits. */
 
-import type { RecordedBase } from '../../../../forge/pulls/removed-commits.ts';
-import type { LineComment, ThreadStatus } from '../../../../forge/reviews.ts';
-import { isMeshPullComment } from '../../../../forge/text/replies.ts';
-import type { CommitId } from '../../../../protocol/values/ids.ts';
-import type { Work } from '../../../../view/work.ts';
-import { type Bots, isReviewBot } from '../../../commands/access/bots.ts';
-import type { Rule } from '../../facts/fact.ts';
-import { facts } from '../../facts/table.ts';
-import type { OpenPull } from '../../open-pull.ts';
-import type { PlanInput } from '../input.ts';
+import type { RecordedBase } from '../../../../../forge/pulls/removed-commits.ts';
+import type { LineComment, ThreadStatus } from '../../../../../forge/reviews.ts';
+import { isMeshPullComment } from '../../../../../forge/text/replies.ts';
+import type { CommitId } from '../../../../../protocol/values/ids.ts';
+import type { Work } from '../../../../../view/work.ts';
+import { type Bots, isReviewBot } from '../../../../commands/access/bots.ts';
+import type { Rule } from '../../../facts/fact.ts';
+import { facts } from '../../../facts/table.ts';
+import type { OpenPull } from '../../../open-pull.ts';
+import type { PlanInput } from '../../input.ts';
+import { type ApprovalState, isAutomatic } from '../approval.ts';
 import { isAccepted, type KeyedWarning, withKey } from './acceptance.ts';
-import { type ApprovalState, isAutomatic } from './approval.ts';
 
 /** Lists the warnings that nobody has seen or accepted. */
 export function* listForgeWarnings(input: PlanInput, state: ApprovalState): Rule<readonly KeyedWarning[]> {

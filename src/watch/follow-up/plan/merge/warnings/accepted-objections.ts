@@ -1,16 +1,16 @@
 /** When a person has decided to merge without the answer of a PC (rule W7 in docs/internals/protocol.md). */
-import { holdMarkerPrefix } from '../../../../forge/text/marker.ts';
-import { parsePullKey } from '../../../../protocol/values/task-key.ts';
-import { hasRunChecks } from '../../../../view/concerns/head.ts';
-import { maxVainTries, type Objection, showsFix } from '../../../../view/concerns/objections.ts';
-import type { TaskJson } from '../../../../view/task-json.ts';
-import type { Work } from '../../../../view/work.ts';
-import type { Rule } from '../../facts/fact.ts';
-import type { PlanInput } from '../input.ts';
-import { endOf, hasOnlyTested } from '../recheck.ts';
+import { holdMarkerPrefix } from '../../../../../forge/text/marker.ts';
+import { parsePullKey } from '../../../../../protocol/values/task-key.ts';
+import { hasRunChecks } from '../../../../../view/concerns/head.ts';
+import { maxVainTries, type Objection, showsFix } from '../../../../../view/concerns/objections.ts';
+import type { TaskJson } from '../../../../../view/task-json.ts';
+import type { Work } from '../../../../../view/work.ts';
+import type { Rule } from '../../../facts/fact.ts';
+import type { PlanInput } from '../../input.ts';
+import { endOf, hasOnlyTested } from '../../recheck.ts';
+import { type ApprovalState, judgeMergeCommand } from '../approval.ts';
+import { listHeads, traceRepairs } from '../heads.ts';
 import { isAccepted, type KeyedWarning, withKey } from './acceptance.ts';
-import { type ApprovalState, judgeMergeCommand } from './approval.ts';
-import { listHeads, traceRepairs } from './heads.ts';
 
 /** Each objection has a key of its own, so that accepting one does not accept a later one on the same head. */
 export const toObjectionWarning = ({ type, step }: Objection, head: string, text = ''): KeyedWarning =>

@@ -1,15 +1,15 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { codexProfile } from '../../../base/agents/profiles.ts';
-import { oneLine } from '../../../base/lines.ts';
-import { parseJsonAs } from '../../../base/parse-json.ts';
-import { run } from '../../../base/processes/run.ts';
-import { secrets } from '../../../base/secrets/secrets.ts';
-import { readToml } from '../../../base/user-input/toml.ts';
-import type { UnusableReason } from '../executor.ts';
-import { type ModelConfig, ownModelSchema } from './model.ts';
-import { type CodexLogin, type CodexSettings, type OpenAiKey, openAiUrl } from './settings.ts';
+import { codexProfile } from '../../../../base/agents/profiles.ts';
+import { oneLine } from '../../../../base/lines.ts';
+import { parseJsonAs } from '../../../../base/parse-json.ts';
+import { run } from '../../../../base/processes/run.ts';
+import { secrets } from '../../../../base/secrets/secrets.ts';
+import { readToml } from '../../../../base/user-input/toml.ts';
+import type { UnusableReason } from '../../executor.ts';
+import { type ModelConfig, ownModelSchema } from '../model.ts';
+import { type CodexLogin, type CodexSettings, type OpenAiKey, openAiUrl } from '../settings.ts';
 
 /** The file in which the CLI stores and refreshes its login. */
 export const loginFile = codexProfile.cli.credentialsFile;

@@ -3,9 +3,9 @@
  * accepts them. The comment's marker has a key for each warning, so every PC knows which warnings were listed.
  */
 import { hash } from 'node:crypto';
-import type { Warning } from '../../../../view/merge-reason.ts';
-import type { Notice, PlanInput } from '../input.ts';
-import { type ApprovalState, findMergeCommand, isAutomatic } from './approval.ts';
+import type { Warning } from '../../../../../view/merge-reason.ts';
+import type { Notice, PlanInput } from '../../input.ts';
+import { type ApprovalState, findMergeCommand, isAutomatic } from '../approval.ts';
 
 export interface KeyedWarning {
   readonly warning: Warning;

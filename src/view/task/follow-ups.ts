@@ -1,7 +1,7 @@
-import { shortTaskId } from '../protocol/values/short-ids.ts';
-import { formatTaskKey, parsePullKey } from '../protocol/values/task-key.ts';
+import { shortTaskId } from '../../protocol/values/short-ids.ts';
+import { formatTaskKey, parsePullKey } from '../../protocol/values/task-key.ts';
+import type { TaskJson } from '../task-json.ts';
 import { findPendingMove } from './attempts.ts';
-import type { TaskJson } from './task-json.ts';
 
 const followUpLabels = {
   review: 'review',

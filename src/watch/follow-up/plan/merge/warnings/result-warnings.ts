@@ -3,21 +3,21 @@
  * approval that comes after the result also accepts its warning.
  */
 
-import { needsApproval } from '../../../../protocol/checks.ts';
-import { classifyResult, hasOldFailures, skipsOwnTests } from '../../../../protocol/watching/merging.ts';
-import type { ResultFindings } from '../../../../view/concerns/concern-text.ts';
-import { findAcceptableHold, hasConcern } from '../../../../view/concerns/concerns.ts';
-import { hasRunChecks, holdCauseOf, isBad } from '../../../../view/concerns/head.ts';
-import { removedTestsOf } from '../../../../view/concerns/holds.ts';
-import type { ResultWarningType } from '../../../../view/merge-reason.ts';
-import type { TaskJson } from '../../../../view/task-json.ts';
-import { findOpeningStep } from '../../../../view/work.ts';
-import type { Rule } from '../../facts/fact.ts';
-import { nextAnswerOf, type PlanInput, type PollInput } from '../input.ts';
-import { endOf, isVerdictCurrent } from '../recheck.ts';
+import { needsApproval } from '../../../../../protocol/checks.ts';
+import { classifyResult, hasOldFailures, skipsOwnTests } from '../../../../../protocol/watching/merging.ts';
+import type { ResultFindings } from '../../../../../view/concerns/concern-text.ts';
+import { findAcceptableHold, hasConcern } from '../../../../../view/concerns/concerns.ts';
+import { hasRunChecks, holdCauseOf, isBad } from '../../../../../view/concerns/head.ts';
+import { removedTestsOf } from '../../../../../view/concerns/holds.ts';
+import type { ResultWarningType } from '../../../../../view/merge-reason.ts';
+import type { TaskJson } from '../../../../../view/task-json.ts';
+import { findOpeningStep } from '../../../../../view/work.ts';
+import type { Rule } from '../../../facts/fact.ts';
+import { nextAnswerOf, type PlanInput, type PollInput } from '../../input.ts';
+import { endOf, isVerdictCurrent } from '../../recheck.ts';
+import { type ApprovalState, isAutomatic, judgeMergeCommand, listDecisions } from '../approval.ts';
 import { isAccepted, type KeyedWarning, withKey } from './acceptance.ts';
 import { areObjectionsAccepted, toObjectionWarning } from './accepted-objections.ts';
-import { type ApprovalState, isAutomatic, judgeMergeCommand, listDecisions } from './approval.ts';
 
 /** Lists the warnings that nobody has seen or accepted. */
 export function* listResultWarnings(input: PlanInput, state: ApprovalState): Rule<readonly KeyedWarning[]> {

@@ -1,12 +1,12 @@
 import { symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { TomlValue } from 'smol-toml';
-import { tryRealpath } from '../../../sandbox/files/visible-files.ts';
-import { loginMountPath } from '../../../sandbox/login/layout.ts';
-import type { SandboxNeeds } from '../../../sandbox/sandbox.ts';
-import type { ApiProxy } from '../api-proxy/server.ts';
+import { tryRealpath } from '../../../../sandbox/files/visible-files.ts';
+import { loginMountPath } from '../../../../sandbox/login/layout.ts';
+import type { SandboxNeeds } from '../../../../sandbox/sandbox.ts';
+import type { ApiProxy } from '../../api-proxy/server.ts';
+import type { CodexSettings } from '../settings.ts';
 import { loginFile } from './login.ts';
-import type { CodexSettings } from './settings.ts';
 
 /** How one launch of the Codex CLI reaches the model. */
 export interface CodexModelAccess {

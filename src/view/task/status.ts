@@ -1,6 +1,6 @@
-import { isInParts } from './parts.ts';
+import { isInParts } from '../parts.ts';
+import type { TaskJson } from '../task-json.ts';
 import type { Status } from './statuses.ts';
-import type { TaskJson } from './task-json.ts';
 
 type StatusInput = Pick<
   TaskJson,

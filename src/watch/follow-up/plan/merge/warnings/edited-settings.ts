@@ -1,12 +1,12 @@
 /** An agent can make any check pass by switching it off. So a person must see each repair that edits a check's settings. */
-import type { CommitId } from '../../../../protocol/values/ids.ts';
-import { hadNoAgent } from '../../../../view/work.ts';
-import type { Rule } from '../../facts/fact.ts';
-import { facts } from '../../facts/table.ts';
-import type { PlanInput } from '../input.ts';
+import type { CommitId } from '../../../../../protocol/values/ids.ts';
+import { hadNoAgent } from '../../../../../view/work.ts';
+import type { Rule } from '../../../facts/fact.ts';
+import { facts } from '../../../facts/table.ts';
+import type { PlanInput } from '../../input.ts';
+import type { ApprovalState } from '../approval.ts';
+import { findPushedRepair, listAgentRepairs } from '../repair-loss.ts';
 import { type KeyedWarning, withKey } from './acceptance.ts';
-import type { ApprovalState } from './approval.ts';
-import { findPushedRepair, listAgentRepairs } from './repair-loss.ts';
 
 type HeadRange = readonly [from: CommitId, to: CommitId];
 

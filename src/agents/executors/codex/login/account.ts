@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { parseJsonAs } from '../../../base/parse-json.ts';
-import type { Environment } from '../../../base/process-context.ts';
-import { findCodex } from './executable.ts';
+import { parseJsonAs } from '../../../../base/parse-json.ts';
+import type { Environment } from '../../../../base/process-context.ts';
+import { findCodex } from '../executable.ts';
+import { readCodexSettings, type UserCodexCli } from '../settings.ts';
 import { loginFile, placeholderKey, readUserConfig, resolveCodexLogin } from './login.ts';
-import { readCodexSettings, type UserCodexCli } from './settings.ts';
 
 const loginSchema = z.object({ tokens: z.object({ id_token: z.string() }) });
 const claimsSchema = z.object({ email: z.string().min(1) });

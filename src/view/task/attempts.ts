@@ -2,8 +2,8 @@
  * The protocol numbers every assignment, also one that a PC refuses because another task has just taken its last slot.
  * JSON and `peer logs --attempt` use those numbers. Texts for people count only the attempts that started.
  */
-import type { UnjudgedCheck } from '../protocol/task/findings.ts';
-import type { TaskJson } from './task-json.ts';
+import type { UnjudgedCheck } from '../../protocol/task/findings.ts';
+import type { TaskJson } from '../task-json.ts';
 
 export type Attempt = TaskJson['attempts'][number];
 type Attempts = Pick<TaskJson, 'attempts'>;
