@@ -120,7 +120,7 @@ export const javascript: Ecosystem = {
   // An expected failure of node:test, and what tape skips. Other runners put a dash before the name, or after `SKIP`.
   miscountedLine: /^(?:✔|ok \d+ -) .* # EXPECTED FAILURE|^(?:not )?ok \d+ (?!- ).* # (?:SKIP(?! -$)|TODO)/,
   // After a failure, ava leaves the passed tests out of its summary.
-  uncountedLine: /^\d+ tests? failed$/,
+  uncountedLine: /^[1-9]\d* tests? failed$/,
   passLine: /^✔ (?!\[expected fail\])/,
   // node:test, for a plain script and for a file that exits before its tests run
   silentFileLine: /^(?:✔|ok \d+ -) (\S+\.[cm]?[jt]sx?)(?: \([\d.]+ms\))?$/,

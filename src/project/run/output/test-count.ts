@@ -8,6 +8,9 @@ const tapPattern = /^\s*ok (?!.*(?:# SKIP|# TODO|\[no tests to run\]))/i;
 /** A skipped test in TAP, or in node:test's own format. Its summary leaves out a suite that is skipped as a whole. */
 const skipMarkPattern = /^\s*(?:(?:not )?ok .*# (?:SKIP|TODO)|﹣ .* # )/i;
 
+/** The runners that have a `miscountedLine` print this total. QUnit marks skipped tests in the same way, and counts them right. */
+const totalPattern = /^[#ℹ] tests \d+$/;
+
 const tapFailurePattern = /^not ok\b(?!.*# (?:SKIP|TODO))/i;
 
 const concernsRunner = matchesAny(
@@ -75,6 +78,7 @@ export class TestCounter {
   /** By ecosystem, how many lines have matched its `passLine`, and its `miscountedLine`. */
   readonly #passLines = new Map<string, number>();
   readonly #miscountedLines = new Map<string, number>();
+  #hasTotal = false;
   /** Set while the output is that of a nested runner. */
   #nestedEnd: RegExp | undefined;
   #total = noTests;
@@ -91,6 +95,7 @@ export class TestCounter {
     if (this.#nestedEnd?.test(line) === false) return;
     this.#nestedEnd = undefined;
     if (concernsRunner(line)) this.#readRunnerLine(line);
+    this.#hasTotal ||= totalPattern.test(line);
     if (tapPattern.test(line)) this.#tap.passed += 1;
     if (skipMarkPattern.test(line)) this.#tap.skipped += 1;
     if (tapFailurePattern.test(line)) this.#tap.failed += 1;
@@ -138,7 +143,7 @@ export class TestCounter {
   /** Returns null if the output has no known form. */
   end(): TestCount | null {
     for (const [name, count] of this.#miscountedLines)
-      if (this.#countedEcosystems.has(name)) this.add(name, { passed: -count });
+      if (this.#hasTotal && this.#countedEcosystems.has(name)) this.add(name, { passed: -count });
     for (const [name, passed] of this.#passLines)
       if (this.uncountedEcosystems.includes(name)) this.add(name, { passed });
     for (const [name, tally] of this.#progress) {

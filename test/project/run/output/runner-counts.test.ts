@@ -51,6 +51,11 @@ test.each<[string, readonly string[], [passed: number, skipped: number, failed?:
     ['ok 3 skips # SKIP', 'not ok 4 later # TODO', '# tests 5', '# pass  3', '# skip  1', '# todo  1', '# fail  2'],
     [1, 2, 2],
   ],
+  [
+    'QUnit 3, which marks its skipped tests as tape does',
+    ['ok 1 a', 'ok 2 b', 'ok 3 c # SKIP', 'not ok 4 d # TODO', '1..4', '# pass 2', '# skip 1', '# todo 1', '# fail 0'],
+    [2, 2],
+  ],
   ['mocha 12', ['  1 passing (107ms)', '  2 pending', '  3 failing'], [1, 2, 3]],
   [
     'ava 8',
@@ -119,12 +124,15 @@ test.each<[string, readonly string[], [passed: number, skipped: number, failed?:
   expect(read(lines).tests).toEqual({ ecosystems: [expect.any(String)], passed, skipped, failed });
 });
 
-test.each([['✔ no problems found'], ['Result: 3 files'], ['Failed: 2 downloads'], ['2 files, 0 failures']])(
-  '%j is no count',
-  (line) => {
-    expect(read([line])).toMatchObject({ tests: null, endsInFailure: false });
-  },
-);
+test.each([
+  ['✔ no problems found'],
+  ['Result: 3 files'],
+  ['Failed: 2 downloads'],
+  ['2 files, 0 failures'],
+  ['0 tests failed'],
+])('%j is no count', (line) => {
+  expect(read([line])).toMatchObject({ tests: null, endsInFailure: false });
+});
 
 test('a test that Node has cancelled fails the run, whatever the exit code', () => {
   expect(read(['ℹ pass 2', 'ℹ fail 0', 'ℹ cancelled 1']).endsInFailure).toBe(true);
