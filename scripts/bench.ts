@@ -32,6 +32,7 @@ import { keyToNextDiff } from './bench/review.ts';
 import { connectTime, startTime } from './bench/start.ts';
 import { tenfold, tenfoldJobs } from './bench/tenfold.ts';
 import { testedTasks } from './bench/tested-task.ts';
+import { verdictCosts } from './bench/verdict-cost.ts';
 import { seedRate } from './simulate/seeds.ts';
 
 const { values } = parseArgs({
@@ -68,6 +69,7 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['tenfold the files', () => tenfoldFiles(quick ? 1 : 3, quick ? 5_000 : 50_000)],
   ...growthParts,
   ['a tested task', () => testedTasks(quick ? 1 : 3, quick ? 0.1 : 1, values.project)],
+  ['the cost of a verdict', () => verdictCosts(quick ? 0.1 : 1)],
   ['an application', () => applicationTasks(quick ? 2 : 5)],
   ['work that is not repeated', () => repeatedWork(quick ? 5 : 20)],
   ['a comment on Gitea', () => commentToAgent(quick ? 3 : 10)],

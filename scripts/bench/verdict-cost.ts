@@ -1,0 +1,140 @@
+/**
+ * Compares the CPU time of a task with that of the work by hand: a clone, an install and CI's commands, once. The made-up
+ * projects compute a fixed number of hashes, so their cost does not depend on what else the machine does.
+ */
+import { execFile, spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { type Figure, figure } from './figures.ts';
+
+const program = join(import.meta.dirname, '../../dist/cli.js');
+
+/** The most CPU time of a task: `times` that of the work by hand, plus `plusSeconds`. */
+interface Aim {
+  readonly times: number;
+  readonly plusSeconds: number;
+}
+
+interface Shape {
+  readonly name: string;
+  /** How many hashes one build computes, and one run of all test files together. */
+  readonly buildHashes: number;
+  readonly testHashes: number;
+  readonly testFileCount: number;
+  readonly firstAim: Aim;
+  readonly laterAim?: Aim;
+}
+
+const shapes: readonly Shape[] = [
+  {
+    name: 'the suite dominates',
+    buildHashes: 0,
+    testHashes: 100e6,
+    testFileCount: 40,
+    firstAim: { times: 2.3, plusSeconds: 0 },
+    laterAim: { times: 1.2, plusSeconds: 5 },
+  },
+  {
+    name: 'the build dominates',
+    buildHashes: 40e6,
+    testHashes: 8e6,
+    testFileCount: 8,
+    firstAim: { times: 4, plusSeconds: 15 },
+  },
+];
+
+/** `scale` is 1 for the full size. */
+export async function verdictCosts(scale: number): Promise<readonly Figure[]> {
+  if (spawnSync('perf', ['stat', '-e', 'task-clock', 'true']).status !== 0) {
+    console.error('left out: `perf stat` is not installed, or not allowed');
+    return [];
+  }
+  const figures: Figure[] = [];
+  for (const shape of shapes) {
+    const folder = mkdtempSync(join(tmpdir(), 'verdict-'));
+    try {
+      figures.push(...(await measureShape(shape, scale, folder)));
+    } finally {
+      rmSync(folder, { recursive: true, force: true });
+    }
+  }
+  return figures;
+}
+
+function generateFiles(
+  { buildHashes, testHashes, testFileCount }: Shape,
+  scale: number,
+): Readonly<Record<string, string>> {
+  const compute = (count: number): string =>
+    count === 0 ? '' : `require('node:crypto').pbkdf2Sync('a', 'b', ${Math.round(count * scale)}, 32, 'sha256');\n`;
+  const test = `${compute(testHashes / testFileCount)}${toTestCase('total')}\n`;
+  const steps = [
+    { uses: 'actions/checkout@v4' },
+    { run: 'npm install' },
+    { run: 'npm run build' },
+    { run: 'npm test' },
+  ];
+  return {
+    '.gitignore': 'dist\nnode_modules\npackage-lock.json\n',
+    '.npmrc': 'offline=true\naudit=false\nfund=false\nupdate-notifier=false\n',
+    '.github/workflows/ci.yml': JSON.stringify({
+      on: ['push', 'pull_request'],
+      jobs: { test: { 'runs-on': 'ubuntu-latest', steps } },
+    }),
+    'package.json': JSON.stringify({ scripts: { build: 'node build.js', test: 'node --test test/*.test.js' } }),
+    'build.js': `${compute(buildHashes)}require('node:fs').cpSync('src', 'dist', { recursive: true });\n`,
+    'src/index.js': 'exports.total = () => 1;\n',
+    ...Object.fromEntries(Array.from({ length: testFileCount }, (_, index) => [`test/part${index}.test.js`, test])),
+  };
+}
+
+const toTestCase = (name: string): string =>
+  `require('node:test')('${name}', () => require('node:assert').equal(require('../dist/index.js').${name}(), 1));`;
+
+/** Adds a function, and its test to an existing file. So the old tests and the proof run too. */
+const toEdit = (name: string): string =>
+  `echo 'exports.${name} = () => 1;' >> src/index.js && echo "${toTestCase(name)}" >> test/part0.test.js`;
+
+async function measureShape(shape: Shape, scale: number, folder: string): Promise<readonly Figure[]> {
+  const files = { ...generateFiles(shape, scale), '../.gitconfig': '[user]\nname = A\nemail = a@example.test\n' };
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, 'source', path)), { recursive: true });
+    writeFileSync(join(folder, 'source', path), text);
+  }
+  const run = (line: string) => measureCpuSeconds(line, folder);
+  await run(
+    'cd source && git init -qb main && git add --all && git commit -qm Start && git clone -q --bare . ../r.git',
+  );
+  const byHand = await run(
+    `git clone -q r.git mine && cd mine && ${toEdit('first')} && npm install && npm run build && npm test`,
+  );
+  const runTask = async (name: string, { times, plusSeconds }: Aim): Promise<readonly Figure[]> => {
+    writeFileSync(join(folder, 'agent.sh'), toEdit(name));
+    const options = `--sandbox require --repo "$PWD/r.git" --prompt 'Add ${name}' --command "$(cat agent.sh)"`;
+    const seconds = await run(`'${process.execPath}' '${program}' run ${options}`);
+    // The merge of a verified change leaves the next task a base commit whose count the peer remembers.
+    await run(`cd r.git && branch=$(git for-each-ref --format='%(refname)' refs/heads/peer) &&
+      git log --format=%B main..$branch | grep -qx 'Mesh-Verify: passed' &&
+      git update-ref refs/heads/main $branch && git update-ref -d $branch`);
+    const aim = Math.round((times + plusSeconds / byHand) * 100) / 100;
+    const subject = `${shape.name}, a ${name} task: CPU`;
+    return [figure(subject, seconds, 's'), figure(`${subject} compared with by hand`, seconds / byHand, '×', aim)];
+  };
+  return [
+    figure(`${shape.name}: CPU by hand`, byHand, 's'),
+    ...(await runTask('first', shape.firstAim)),
+    ...(shape.laterAim ? await runTask('later', shape.laterAim) : []),
+  ];
+}
+
+/** No parent waits for the processes of a sandbox, so `time` and `/proc` would miss them. `perf` follows every child. */
+async function measureCpuSeconds(line: string, folder: string): Promise<number> {
+  const report = join(folder, 'perf.csv');
+  const env = { PATH: process.env.PATH, HOME: folder, PEER_HOME: join(folder, '.issue-mesh') };
+  const args = ['stat', '-x,', '-e', 'task-clock', '-o', report, '--', '/bin/sh', '-c', line];
+  await promisify(execFile)('perf', args, { cwd: folder, env });
+  const [, count, unit] = /^([\d.]+),(\w*),task-clock/m.exec(readFileSync(report, 'utf8')) ?? [];
+  return Number(count) / (unit === 'msec' ? 1e3 : 1e9);
+}
