@@ -24,6 +24,18 @@ describe.skipIf((await whyNoSandbox()) !== null)('what a preparing step of CI bu
     expect([seen, verified, files.includes('out/runs')]).toEqual(['2', true, false]);
   });
 
+  test.each([
+    ['the same', { run: 'make build' }],
+    ['skipped', { run: 'make build', if: "steps.cache.outputs.hit == 'no'" }],
+  ])('is built once for the agent, if the step is %s', async (_, build) => {
+    const Makefile = `build:\n\tsh build.sh\n${project().Makefile}`;
+    // With a service, the build counts as a preparing step.
+    const ci = { ...job([{ id: 'cache', run: 'true' }, build, 'make test']), services: { db: { image: 'redis' } } };
+    pc.personPushes({ ...project(), Makefile, '.gitignore': 'out', ...workflow({ ci }) });
+    const { seen, log } = await inSandbox('grep -c "" out/runs > seen.txt');
+    expect(seen, log).toBe('1');
+  });
+
   test('is removed for a step that fails on top of it, and never has the data of a seed', async () => {
     pc.personPushes(project('mkdir out && sh build.sh', 'echo row >> seeds.txt'));
     await inSandbox('true');

@@ -8,6 +8,7 @@ import { cannotTestCause } from '../../attempt-result.ts';
 import { meshLogEvent } from '../../executors/cli/output.ts';
 import type { Project } from '../project.ts';
 import { formatSetupLogLines, formatSetupNotes } from '../setup-text.ts';
+import { preparingStepsOf } from './agent-steps.ts';
 import { logEnvironmentFaults, openAgentShell, prepareJobs, watchStopFile } from './environment.ts';
 import { type ForeignLines, readForeignLines } from './foreign-lines.ts';
 import { listCheckCommands, listHints, listRedCommands, toShellOfAgent } from './hints.ts';
@@ -56,8 +57,9 @@ function runSetup(project: Project) {
   return withSetupDeadline({ ...context, limits: task.body.limits }, async (deadline) => {
     const writesFiles = checkout.needsSetup || agentSteps.jobs.length > 0;
     await using before = writesFiles ? await workspace.tree.recordBeforeSetup(signal) : null;
+    const preparingSteps = agentSteps.jobs.flatMap((job) => preparingStepsOf(job, agentSteps.testSteps));
     // Checking out a few files again in the next task costs less than saving a large base.
-    const result = await checkout.setUp(deadline, { maxUnsavedFiles: 100 });
+    const result = await checkout.setUp(deadline, { maxUnsavedFiles: 100, preparingSteps });
     const prepared = await prepareJobs(project, deadline);
     const { tree } = await reader.readStart();
     const foreignLines: ForeignLines[] = [];

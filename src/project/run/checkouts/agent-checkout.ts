@@ -1,9 +1,15 @@
+import type { ProjectCommand } from '../../../ecosystems/ecosystem.ts';
 import { isBuildStep, type Step } from '../../pipeline.ts';
 import type { StepResult } from '../../results.ts';
 import { listBuildCaches } from '../setup/outputs.ts';
 import { runPreparingStep } from '../setup/prepared.ts';
 import type { Deadline } from '../shell/shell.ts';
-import { Checkout, type SetupResult, type StateBeforeChange } from './checkout.ts';
+import { Checkout, type SetupResult, type StateBeforeChange, toBuildKey } from './checkout.ts';
+
+interface AgentSetupOptions {
+  readonly maxUnsavedFiles?: number;
+  readonly preparingSteps?: readonly Step[];
+}
 
 /** The clone that an agent works in. It keeps what the warm checkout has built. Without an agent, it stays untouched. */
 export class AgentCheckout extends Checkout {
@@ -35,10 +41,20 @@ export class AgentCheckout extends Checkout {
 
   /**
    * Installs and builds what the agent's working copy lacks, and saves the result as the base if the working copy is
-   * trusted. If no command had to run, the base may stay `maxUnsavedFiles` behind.
+   * trusted. If no command had to run, the base may stay `maxUnsavedFiles` behind. It leaves out a build that one of
+   * `preparingSteps` is going to run.
    * @throws WarmSetupError
    */
-  async setUp(deadline: Deadline, { maxUnsavedFiles = 0 } = {}): Promise<SetupResult> {
+  async setUp(
+    deadline: Deadline,
+    { maxUnsavedFiles = 0, preparingSteps = [] }: AgentSetupOptions = {},
+  ): Promise<SetupResult> {
+    const laterKeys = preparingSteps.flatMap((step) =>
+      step.type === 'script' && step.conditions.length === 0 && isBuildStep(step)
+        ? toBuildKey({ folder: step.folder, line: step.script.trim() })
+        : [],
+    );
+    const isLeftToJob = (command: ProjectCommand): boolean => laterKeys.includes(toBuildKey(command));
     const { settings, workingCopy } = this.options;
     await this.clean('agent');
     const lendResult = await this.provideFiles(deadline);
@@ -46,7 +62,7 @@ export class AgentCheckout extends Checkout {
       await this.install(deadline);
       // Other work may have outdated a tracked output. If the setup built it, it would count as an artifact, and stay
       // unpublished.
-      return this.setup.finishForAgent(deadline, settings.verify === null && workingCopy.isTrusted);
+      return this.setup.finishForAgent(deadline, settings.verify === null && workingCopy.isTrusted, isLeftToJob);
     });
     // The outputs of a preparing step can only be added to a base of the same commit.
     const maxBehind = this.testJobs.some((job) => job.steps.some(isBuildStep)) ? 0 : maxUnsavedFiles;

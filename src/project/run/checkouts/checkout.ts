@@ -34,7 +34,7 @@ import { type Toolchain, withToolchain } from '../tools/toolchain.ts';
 import { withWaitNotice } from '../wait-notice.ts';
 
 type BuildLine = Pick<ProjectCommand, 'folder' | 'line'>;
-const toBuildKey = ({ folder, line }: BuildLine): string => `${folder} ${normalizeCommand(line)}`;
+export const toBuildKey = ({ folder, line }: BuildLine): string => `${folder} ${normalizeCommand(line)}`;
 /** Gives a command the variables of its step. */
 type Activate = (command: ProjectCommand) => ProjectCommand;
 

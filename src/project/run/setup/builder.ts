@@ -14,6 +14,8 @@ export interface AgentBuildRequest {
   readonly projects: readonly Project[];
   /** The projects that the warm checkout has built, and the files that it has built them from. */
   readonly built: { readonly ids: readonly string[]; readonly tree: Tree } | null;
+  /** Whether a step of CI is about to run this build in the agent's clone, after its own preparation. */
+  readonly isLeftToJob: (command: ProjectCommand) => boolean;
   readonly canRun: (command: ProjectCommand) => Promise<boolean>;
   readonly run: (command: ProjectCommand) => Promise<CommandFailure | null>;
 }
@@ -22,10 +24,12 @@ export interface AgentBuildRequest {
  * Brings the build of the agent's clone up to date. Most build tools find out from file times what has changed. The
  * scripts of a JavaScript workspace do not, so their ecosystem gets the changed paths.
  */
-export async function buildForAgent({ projects, built, canRun, run }: AgentBuildRequest) {
+export async function buildForAgent({ projects, built, isLeftToJob, canRun, run }: AgentBuildRequest) {
   const steps: SetupStep[] = [];
   const builtIds: string[] = [];
   for (const project of projects) {
+    const builds = listBuilds(project.suites);
+    if (builds.length > 0 && builds.every(isLeftToJob)) continue;
     const unbuiltPaths = built?.ids.includes(project.id) ? listChangedPaths(project.tree, built.tree) : null;
     const isCurrent = unbuiltPaths?.length === 0;
     const suites = isCurrent ? project.suites : await project.ecosystem.findSuites(project.tree, null, unbuiltPaths);

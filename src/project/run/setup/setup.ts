@@ -21,7 +21,7 @@ import { findProjectsForFolder, type Project } from '../../read/projects.ts';
 import { type InstallTimes, isOutage, type PartialInstall } from '../../results.ts';
 import type { Deadline } from '../shell/shell.ts';
 import { withWaitNotice } from '../wait-notice.ts';
-import { buildForAgent, isWrapper } from './builder.ts';
+import { type AgentBuildRequest, buildForAgent, isWrapper } from './builder.ts';
 import { cleanHome, cleanWorkingCopy, removeInstalls, survivesCleaning } from './clean.ts';
 import {
   type FailedSetupStep,
@@ -295,7 +295,11 @@ export class Setup {
   }
 
   /** Brings the rest of the installs up to date, and with `builds` also the builds. Returns the steps of the builds. */
-  async finishForAgent(deadline: Deadline, builds: boolean): Promise<readonly SetupStep[]> {
+  async finishForAgent(
+    deadline: Deadline,
+    builds: boolean,
+    isLeftToJob: AgentBuildRequest['isLeftToJob'],
+  ): Promise<readonly SetupStep[]> {
     const { tree, baseTree, workingCopy, shell, canRun, customCommand, onNotice } = this.#options;
     const isCurrent = baseTree !== null && tree.changedSince(baseTree).length === 0;
     for (const [id, progress] of this.#progress)
@@ -319,6 +323,7 @@ export class Setup {
     const { steps, builtIds } = await buildForAgent({
       projects: builds ? this.#listBuildable() : [],
       built: baseTree && { ids, tree: baseTree },
+      isLeftToJob,
       canRun,
       run: (command) => startWatch().then(() => shell.run('install', command, deadline)),
     });
