@@ -69,8 +69,8 @@ export function planProof(whole: PlanState, mayPass: boolean): Finding & { reado
   if (failed?.type !== 'failed') return steps.some(isTimeout) ? { whyNoProof: 'too-slow' } : judgePass(results, state);
 
   if (mayBeSkipped(failed, state)) return { whyNoProof: 'not-confirmed' };
-  // An old test may be the one that fails.
-  const unknownIds = testIds.filter((id) => baseEndings[id] === undefined);
+  // An old test may be the one that fails. A count is remembered only for tests that have passed on the same files.
+  const unknownIds = testIds.filter((id) => baseEndings[id] === undefined && !(id in state.counts));
   const proofError = describeFirstError(failed.failure);
   if (unknownIds.length === 0) return { proof: 'fails-without', ...(proofError && { proofError }) };
   const jobs = jobsOf(basePipeline, strategy).filter((job) => hasAnyStep(job, unknownIds));

@@ -52,6 +52,13 @@ test.each([
   },
 );
 
+test('after a verified change is merged, the next proof needs no run of the base commit', async () => {
+  await verify(projectIn(''), fixIn(''));
+  const merged = { ...projectIn(''), ...fixIn('') };
+  const { proof, ran } = await verify(merged, { 'a.c': 'sum sort fixed more', 'test/more': 'more' });
+  expect([proof, on('start', ran)]).toEqual(['fails-without', []]);
+});
+
 test('the old tests and the proof run without the steps that only lint or print', async () => {
   const steps = ['sh -n run.sh', 'echo Testing', { id: 'read', run: 'sh -n Makefile' }, 'touch made', 'make test'];
   const { type, proof, ran } = await verify({ ...projectIn(''), ...workflow({ ci: job(steps) }) }, fixIn(''));
