@@ -15,38 +15,31 @@ const specialistSchema = z.object({
 });
 type SentSpecialist = z.infer<typeof specialistSchema>;
 
+const boundedConversationSchema = conversationSchema.refine((value) => encodeCbor(value).length <= Limits.record);
+
 export const nestedShape = {
   specialist: specialistSchema.optional(),
-  conversation: conversationSchema
-    .refine((value) => encodeCbor(value).length <= Limits.record)
-    .optional()
-    .catch(undefined),
+  conversation: boundedConversationSchema.optional().catch(undefined),
 };
 type Nested = z.infer<z.ZodObject<typeof nestedShape>>;
-
-interface HasNested {
-  readonly requires: Nested;
-}
+type HasNested = { readonly requires: Nested };
 
 export const specialistOf = ({ requires }: HasNested): SentSpecialist | undefined => requires.specialist;
 
-export const embedSpecialist = <T extends Nested>(requires: T, specialist: SentSpecialist): T => ({
-  ...requires,
-  specialist,
-});
+export const embedSpecialist = <T extends Nested>(into: T, specialist: SentSpecialist): T => ({ ...into, specialist });
 
 export const hasConversation = ({ requires }: HasNested): boolean => requires.conversation !== undefined;
 
 /** It is empty if an older peer has made the task. */
 export const conversationOf = ({ requires }: HasNested): Conversation => requires.conversation ?? {};
 
-export const replaceConversation = <T extends HasNested>(draft: T, conversation: Conversation): T => ({
+export const setConversation = <T extends HasNested>(draft: T, conversation: Conversation): T => ({
   ...draft,
   requires: { ...draft.requires, conversation },
 });
 
 export const withConversation = <T extends HasNested>(draft: T, changes: Conversation): T =>
-  replaceConversation(draft, { ...conversationOf(draft), ...changes });
+  setConversation(draft, { ...conversationOf(draft), ...changes });
 
 export function without<T extends HasNested>(name: keyof Nested, draft: T): T {
   const { [name]: _, ...requires } = draft.requires;

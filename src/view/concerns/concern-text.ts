@@ -5,24 +5,14 @@
 import { pluralize } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import type { NameList, OmissionKind } from '../../protocol/result-details.ts';
+import type { ResultFacts } from '../../protocol/result-facts.ts';
 import { addsNoFailure, findHoldCause } from '../../protocol/watching/merging.ts';
 import type { TaskJson } from '../task-json.ts';
 import type { Objection } from './objections.ts';
 
+type Result = NonNullable<TaskJson['result']>;
 /** What concerns are made from. A worker has the same before its result exists. */
-export type ResultFindings = Pick<
-  NonNullable<TaskJson['result']>,
-  | 'verified'
-  | 'testProblem'
-  | 'checks'
-  | 'removedTests'
-  | 'oldFailures'
-  | 'oldTests'
-  | 'hasEntryInRelease'
-  | 'incomplete'
-  | 'overruled'
-  | 'details'
->;
+export type ResultFindings = ResultFacts & Pick<Result, 'oldFailures' | 'overruled' | 'details'>;
 
 const toCode = (name: string): string => inlineCode(name, 120);
 

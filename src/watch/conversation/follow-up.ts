@@ -2,12 +2,7 @@ import { isPost, joinPassages, type Passage, passagesOf } from '../../protocol/c
 import { withAnswer } from '../../protocol/conversation/replies.ts';
 import { toForgeNews } from '../../protocol/conversation/untrusted.ts';
 import { interruptionOf } from '../../protocol/stored/ends.ts';
-import {
-  conversationOf,
-  hasConversation,
-  replaceConversation,
-  withConversation,
-} from '../../protocol/stored/requires.ts';
+import { conversationOf, hasConversation, setConversation, withConversation } from '../../protocol/stored/requires.ts';
 import type { Draft } from '../../protocol/task/draft.ts';
 import type { KnownTask } from '../tasks/known-task.ts';
 import { toWithdrawnRequest } from './deleted.ts';
@@ -32,7 +27,7 @@ export function joinWithHistory(draft: Draft, news: readonly Passage[], earlier:
     replies: [],
   };
   return {
-    draft: replaceConversation({ ...draft, answers: undefined }, conversation),
+    draft: setConversation({ ...draft, answers: undefined }, conversation),
     known: [...history, ...news],
   };
 }

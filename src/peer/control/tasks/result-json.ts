@@ -25,7 +25,7 @@ type ResultJson = NonNullable<TaskJson['result']>;
 /** Adds what the mesh has learned about the result since the task ended, and what the task's history holds. */
 export function doneResultJson(view: TaskView, result: TaskResult): ResultJson {
   const details = findResultDetails(view);
-  const overruled = findOverruledRequests(view.state, view.story);
+  const overruled = findOverruledRequests(view);
   const oldFailures = findOldFailures(view);
   const outcome = view.state.attempts.at(-1)?.outcome;
   const commandsDigest = outcome?.type === 'done' && outcome.digest;

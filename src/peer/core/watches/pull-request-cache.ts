@@ -6,8 +6,6 @@ import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import { workExpiryOf } from '../tasks/saved-work.ts';
 
-type Now = Pick<Step, 'wallMs'>;
-
 /**
  * Caches the state of the mesh's pull requests. The state is shown to users, and keeps a task under review from being
  * pruned early. The cache is not persisted, because neighbours and pollers send the states again. After a restart,
@@ -60,10 +58,9 @@ export class PullRequestCache {
   }
 
   /** Whether the task has a pull request that may still get reviews. */
-  isUnderReview(entry: CatalogueEntry, now: Now): boolean {
-    const id = pullIdForTask(entry);
-    if (id === null || now.wallMs >= workExpiryOf(entry, this.#timing)) return false;
-    return (this.#byId.get(id)?.state ?? 'open') === 'open';
+  isUnderReview(entry: CatalogueEntry, now: Pick<Step, 'wallMs'>): boolean {
+    if (pullRefOf(entry) === null || now.wallMs >= workExpiryOf(entry, this.#timing)) return false;
+    return (this.statusOf(entry)?.state ?? 'open') === 'open';
   }
 }
 

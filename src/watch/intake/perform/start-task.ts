@@ -7,7 +7,7 @@ import { toReply, withAnswer, withReply } from '../../../protocol/conversation/r
 import { plainApproval } from '../../../protocol/parts/orders.ts';
 import { parseParts } from '../../../protocol/parts/sections.ts';
 import { interruptionOf, planQuestion } from '../../../protocol/stored/ends.ts';
-import { conversationOf, replaceConversation } from '../../../protocol/stored/requires.ts';
+import { conversationOf, setConversation } from '../../../protocol/stored/requires.ts';
 import { type Draft, draftSchema, withEarlierWork } from '../../../protocol/task/draft.ts';
 import { type Trigger, withPlan } from '../../../protocol/task/source.ts';
 import type { TaskId } from '../../../protocol/values/ids.ts';
@@ -141,7 +141,7 @@ async function readAgain({ replies }: Sources, earlier: KnownTask, request: Star
   const { body } = earlier.task;
   const { admittedAt, outline } = conversationOf(body);
   const reply = replyFromIssue([...request.earlier, request]);
-  const start = withEarlierWork(replaceConversation(body, { admittedAt, outline }), {});
+  const start = withEarlierWork(setConversation(body, { admittedAt, outline }), {});
   const known = passagesWithNotes(earlier).filter(({ kind }) => kind !== 'request');
   const { draft, issue } = await replies.reader.read(start, {
     known,

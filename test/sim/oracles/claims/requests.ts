@@ -83,7 +83,7 @@ export class RequestsOutlast implements Observer {
     const wrong = (text: string): void =>
       this.#report({ invariant: 'I38', at, task: task.id, text: `${peer} ${text}` });
     const isAboutIt = (request: Request): boolean => this.#requestOf.get(request.task) === requestOf(task.body);
-    const shown = findOverruledRequests(state, story);
+    const shown = findOverruledRequests({ state, story });
     for (const request of [...this.#accepted].filter(isAboutIt)) {
       if (request.type === 'cancel' && !shown?.cancel) wrong('does not show that the result replaces a cancel');
       if (request.type !== 'note' || hasNote(state, request.note.key)) continue;
