@@ -10,13 +10,14 @@ import { packAs, packFolder } from '../../support/programs/packages.ts';
 import { latestRelease, type Release } from '../../support/programs/releases.ts';
 import { waitFor } from '../../support/wait.ts';
 import { heldIn, letGo, untilLetGo } from '../held-agents.ts';
-import { Scene } from '../support.ts';
+import { Scene, slug } from '../support.ts';
 
 const current = manifest.version;
 
 function startThree(release: Release): Promise<Scene> {
   const starts = ['alpha', 'beta', 'gamma'].map((name) => ({ name, program: releasedProgram(release) }));
-  return Scene.start(starts, untilLetGo('echo done > done.txt'));
+  const asks = `if grep -q 'Pick a client'; then echo 'Which client?'; exit 10; fi`;
+  return Scene.start(starts, `${asks}; ${untilLetGo('echo done > done.txt')}`);
 }
 
 /** Runs the command as a person does: with the `peer` that npm has installed. */
@@ -68,6 +69,26 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? '`peer update --all`'
     await finish(scene, tasks);
     await waitForVersions(scene, [current, current, latestRelease]);
     expect((await scene.peer('alpha').cli(['status'])).stdout).toMatch(/different versions: .*peer update --all/s);
+  });
+
+  it('also updates a PC that was off, which then learns of a dismissal that its old version could not read', async () => {
+    await using scene = await startThree(latestRelease);
+    const [alpha, gamma] = [scene.peer('alpha'), scene.peer('gamma')];
+    const { id } = await alpha.json<{ id: string }>(['submit', '--prompt', 'Pick a client', '--repo', slug]);
+    await gamma.taskWhere(id, 'it asks', ({ status }) => status === 'needs-answer');
+    await gamma.end('SIGTERM');
+    const tasks = new Map<number, string>();
+    for (const issue of [7, 8]) tasks.set(issue, await scene.submit('alpha', issue));
+    await waitFor('two agents work', () => heldIn(scene.mesh).length === 2);
+
+    const updated = await update(scene, 'alpha', latestRelease, '--all', '--yes', await packBuild(scene.mesh.folder));
+    expect(updated, updated.stderr).toMatchObject({ code: 0 });
+    await alpha.json(['dismiss', id]);
+    await gamma.start();
+    await waitForVersions(scene, [current, current, current]);
+
+    for (const peer of scene.mesh.peers) await peer.taskWhere(id, 'it is dismissed', ({ dismissed }) => !!dismissed);
+    await finish(scene, tasks);
   });
 
   it('takes three idle PCs from 0.10.0 to this version', async () => {
