@@ -59,6 +59,8 @@ test.each(["require('./milk.test.js')", "import { costs } from '../test/milk.tes
 test.each([
   [0, 'from tests.test_milk import costs'],
   [0, 'from . import (\n  test_milk,\n)'],
+  [0, 'runpy.run_path("tests/test_milk.py")'],
+  [1, '"""See ``test_milk.py::test_price``."""'],
   [1, 'def test_milk(): pass\ndef test_milk_price(): pass'],
 ])('pytest has %i narrow steps beside %j', async (count, text) => {
   const files = { 'pytest.ini': '', 'tests/test_milk.py': '', 'tests/test_cheese.py': text };

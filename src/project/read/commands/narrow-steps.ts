@@ -31,12 +31,15 @@ export function listCaseFiles({ tests, editsTestSettings }: CheckEdits): readonl
   return areCases && paths.join(' ').length <= maxPathsLength ? paths : [];
 }
 
-/** Whether another file names one of these, as `require('./milk.test.js')` and `from test_milk import costs` do. */
+/**
+ * Whether another file names one of these, as `require('./milk.test.js')` and `from test_milk import costs` do. The id of a
+ * test, such as `test_milk.py::test_price` in a docstring, imports nothing.
+ */
 async function mayBeImported(paths: readonly string[], tree: Tree): Promise<boolean> {
   for (const [language, some] of Map.groupBy(paths, findLanguage)) {
     const others = language ? tree.pathsMatching(language.sources).filter((path) => !some.includes(path)) : [];
     const names = some.map((path) => escapeRegExp(posix.parse(path).name));
-    const pattern = new RegExp(String.raw`(?<!def |[\w-])(?:${names.join('|')})(?![\w(])`);
+    const pattern = new RegExp(String.raw`(?<!def |[\w-])(?:${names.join('|')})(?![\w(]|\.py::)`);
     if (others.length > maxSearchedFiles) return true;
     if ((await orLimitError(tree.anyContentMatches(others, pattern))) !== false) return true;
   }
