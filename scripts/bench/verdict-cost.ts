@@ -23,9 +23,13 @@ interface Shape {
   readonly buildHashes: number;
   readonly testHashes: number;
   readonly testFileCount: number;
+  /** The old tests and the proof then run too, and each builds the project. */
+  readonly editsTest: boolean;
   readonly firstAim: Aim;
   readonly laterAim?: Aim;
 }
+
+const slowBuild = { buildHashes: 40e6, testHashes: 8e6, testFileCount: 8, firstAim: { times: 4, plusSeconds: 15 } };
 
 const shapes: readonly Shape[] = [
   {
@@ -33,16 +37,12 @@ const shapes: readonly Shape[] = [
     buildHashes: 0,
     testHashes: 100e6,
     testFileCount: 40,
+    editsTest: true,
     firstAim: { times: 2.3, plusSeconds: 0 },
     laterAim: { times: 1.2, plusSeconds: 5 },
   },
-  {
-    name: 'the build dominates',
-    buildHashes: 40e6,
-    testHashes: 8e6,
-    testFileCount: 8,
-    firstAim: { times: 4, plusSeconds: 15 },
-  },
+  { ...slowBuild, name: 'the build dominates', editsTest: true },
+  { ...slowBuild, name: 'the same without a test edit', editsTest: false },
 ];
 
 /** `scale` is 1 for the full size. */
@@ -93,9 +93,11 @@ function generateFiles(
 const toTestCase = (name: string): string =>
   `require('node:test')('${name}', () => require('node:assert').equal(require('../dist/index.js').${name}(), 1));`;
 
-/** Adds a function, and its test to an existing file. So the old tests and the proof run too. */
-const toEdit = (name: string): string =>
-  `echo 'exports.${name} = () => 1;' >> src/index.js && echo "${toTestCase(name)}" >> test/part0.test.js`;
+/** Adds a function, and its test to an existing file. */
+function toEdit({ editsTest }: Shape, name: string): string {
+  const line = `echo 'exports.${name} = () => 1;' >> src/index.js`;
+  return editsTest ? `${line} && echo "${toTestCase(name)}" >> test/part0.test.js` : line;
+}
 
 async function measureShape(shape: Shape, scale: number, folder: string): Promise<readonly Figure[]> {
   const files = { ...generateFiles(shape, scale), '../.gitconfig': '[user]\nname = A\nemail = a@example.test\n' };
@@ -108,10 +110,10 @@ async function measureShape(shape: Shape, scale: number, folder: string): Promis
     'cd source && git init -qb main && git add --all && git commit -qm Start && git clone -q --bare . ../r.git',
   );
   const byHand = await run(
-    `git clone -q r.git mine && cd mine && ${toEdit('first')} && npm install && npm run build && npm test`,
+    `git clone -q r.git mine && cd mine && ${toEdit(shape, 'first')} && npm install && npm run build && npm test`,
   );
   const runTask = async (name: string, { times, plusSeconds }: Aim): Promise<readonly Figure[]> => {
-    writeFileSync(join(folder, 'agent.sh'), toEdit(name));
+    writeFileSync(join(folder, 'agent.sh'), toEdit(shape, name));
     const options = `--sandbox require --repo "$PWD/r.git" --prompt 'Add ${name}' --command "$(cat agent.sh)"`;
     const seconds = await run(`'${process.execPath}' '${program}' run ${options}`);
     // The merge of a verified change leaves the next task a base commit whose count the peer remembers.
