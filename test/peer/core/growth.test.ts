@@ -49,11 +49,11 @@ describe('a peer that has seen thousands of tasks and hundreds of peers', () => 
     const bounded = [...tombstones, 'Sync.#inventories', 'KnownPeers.#peers', 'Absences.#missing'];
     const kept = Object.fromEntries(bounded.map((name) => [name, expect.any(Number)]));
     expect(after).toEqual(before.map((held) => ({ ...held, ...kept })));
-    // Each has one address, which is counted too.
-    const mostMet = 2 * (residents.length - 1 + visitors.length);
+    // Each has one address and one specialty, which are counted too.
+    const mostMet = 3 * (residents.length - 1 + visitors.length);
     for (const held of after) {
       expect(held['KnownPeers.#peers']).toBeLessThanOrEqual(mostMet);
-      expect(held['Absences.#missing']).toBeLessThan((held['KnownPeers.#peers'] ?? 0) / 2);
+      expect(held['Absences.#missing']).toBeLessThan((held['KnownPeers.#peers'] ?? 0) / 3);
       expect(held['Tombstones.#internedPeers']).toBeLessThanOrEqual(100);
     }
   });
