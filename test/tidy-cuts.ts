@@ -48,9 +48,9 @@ export const acceptedCuts: Readonly<Record<string, readonly string[]>> = {
     'github/client.ts maxPages per_page; gitea/tracker.ts maxRequests',
   ],
   'Beyond it, the careful answer holds: a command runs as written, an agent merges, or a person decides.': [
-    'package.ts maxWildcards maxAlternatives; scripts.ts maxRuns; expand-command.ts maxExpansions',
+    'package.ts maxWildcards maxAlternatives; scripts.ts maxRuns',
     'expand-command.ts maxRecipes; narrow-steps.ts maxPathsLength maxSearchedFiles',
-    'stand-ins.ts maxDepth; expression.ts maxValueChars; line-origins.ts maxPrefixes maxLength',
+    'expression.ts maxValueChars; line-origins.ts maxPrefixes maxLength',
     'routine-merge.ts maxFileBytes; target.ts maxComparedCommits; clean-merges.ts maxHistoryCommits; queries.ts first',
     'bare-command.ts maxCommandLength; mail.ts maxAttributionLength; commit-files.ts maxFollowedPaths',
   ],
