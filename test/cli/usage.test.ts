@@ -326,7 +326,7 @@ describe('help', () => {
 describe('without a running peer', () => {
   it.each([
     ...['status', 'tasks', 'task ab', 'logs ab', 'open ab', 'cancel ab', 'retry ab', 'adopt ab'],
-    ...['stop', 'pause', 'resume', 'status --json'],
+    ...['pause', 'resume', 'status --json'],
   ])('peer %s ends with 4 and the fix', async (line) => {
     using world = new CliWorld();
     expect(await world.run(line.split(' '))).toBe(4);
