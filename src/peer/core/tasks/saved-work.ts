@@ -88,8 +88,11 @@ export const hasStoppedWork = (entry: WorkSources, now: Pick<Step, 'wallMs'>, ti
 export function shouldKeepWork(id: TaskId, catalogue: Catalogue, step: Pick<Step, 'wallMs'>, timing: Timing): boolean {
   const entry = catalogue.get(id);
   if (entry === undefined) return false;
-  // Its worker may still be saving the first checkpoint.
-  if (isStop(terminalPhaseOf(entry.state))) return step.wallMs < workExpiryOf(entry, timing);
+  if (isStop(terminalPhaseOf(entry.state))) {
+    // A worker may still be saving the first checkpoint.
+    const mayHaveWork = entry.state.attempts.length > 0 || newestWorkOf(entry) !== null;
+    return mayHaveWork && step.wallMs < workExpiryOf(entry, timing);
+  }
   const entriesWithSameKey = catalogue.findByKey(entry.task.body.key);
   if (isDuplicate(terminalPhaseOf(entry.state))) {
     const survivor =

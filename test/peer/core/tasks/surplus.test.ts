@@ -49,6 +49,17 @@ describe('with more ended tasks than a peer keeps in full', () => {
     expect(tasks.map((task) => world.task('alpha', task) !== null)).toEqual([false, false, true, true, true]);
   });
 
+  it('one that was cancelled before any PC began it takes no place of those that can be continued', () => {
+    const world = new World([{ name: 'alpha', endedKept: 0 }]);
+    const requires = { specialties: ['gpu'], explicit: true, reason: 'asked for' };
+    const task = submitted(world, world.submit('alpha', { requires }));
+    world.runFor(1_000);
+    world.command('alpha', { type: 'cancel', task, reason: 'not needed' });
+    untilPhase(world, task, 'cancelled');
+    world.runFor(settledMs);
+    expect(world.task('alpha', task)).toBeNull();
+  });
+
   it('one that a person can retry is kept too', () => {
     const fails: AgentScript = (job, peer) =>
       job.task.body.title === '0'
