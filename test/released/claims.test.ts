@@ -4,7 +4,7 @@
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, it } from 'vitest';
-import { claimWithOpenTask, holder, name, startServer, summary, task } from '../daemon/claims/support.ts';
+import { claimWithOpenTask, holder, name, openTask, startServer, summary, task } from '../daemon/claims/support.ts';
 import { releasedFolder, whyNotReleased } from '../support/programs/other-programs.ts';
 import { isBefore, latestRelease, releases } from '../support/programs/releases.ts';
 
@@ -23,6 +23,7 @@ it.skipIf(whyNotReleased !== null).each(releases.filter((release) => !isBefore(r
     if (release !== latestRelease) return;
     const read = await released.read();
     expect(read).toMatchObject(refs);
+    expect(read[0]?.content?.claim?.open).toEqual([{ task, summary: openTask.summary, notes: openTask.notes }]);
     // That flag would keep the release from taking the task over.
     expect(read[0]?.content?.claim).not.toHaveProperty('hasUnreadableEnds');
   },
