@@ -3,7 +3,7 @@ import { readGitIdentity } from '../../agents/context/identity.ts';
 import { entryFor, isNameOf } from '../../agents/settings/lookup.ts';
 import { readNamesWithOrigin } from '../../agents/settings/origin-names.ts';
 import { resolveRepositorySettings } from '../../agents/settings/repository-settings.ts';
-import { sanitizeLine } from '../../base/console-text.ts';
+import { pluralize, sanitizeLine } from '../../base/console-text.ts';
 import { usageError } from '../../base/exit.ts';
 import { oneLine, stripControlCharacters } from '../../base/lines.ts';
 import { badFinding, type Check, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
@@ -246,8 +246,9 @@ const hasNoTests = ({ stage, failure, tests }: EndEvent): boolean =>
   stage === 'test' && (failure === null ? tests?.passed === 0 : failure.exitCode === noTestsExitCode);
 
 function toCheck(name: string, event: EndEvent): Check {
-  const { stage, failure, durationMs } = event;
-  const durationText = `(${formatElapsed(durationMs)})`;
+  const { stage, failure, durationMs, tests } = event;
+  const skips = tests?.skipped ? `, ${pluralize(tests.skipped, 'test')} skipped` : '';
+  const durationText = `(${formatElapsed(durationMs)}${skips})`;
   if (hasNoTests(event)) return { name: stage, ...warningFinding(`${name} ran no test ${durationText}`) };
   if (failure === null) return { name: stage, ...goodFinding(`${name} ${durationText}`) };
   // The verdict says whether the failure of an install or of a step of CI matters.

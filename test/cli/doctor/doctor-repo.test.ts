@@ -199,6 +199,19 @@ it('does not call a suite without tests ok', async () => {
   expect(stdout).toMatch(/^! +test +make test ran no test/m);
 });
 
+it.each([
+  ['some', "test('cpu', () => {});", /^ok +test +npm test \([\d.]+ s, 1 test skipped\)$/m],
+  ['all', '', /^! +test +npm test ran no test \([\d.]+ s, 1 test skipped\)$/m],
+])('says how many tests were skipped, if %s were', async (_, otherTest, row) => {
+  const { stdout } = await rehearse(
+    repositoryWith({
+      'package.json': '{"scripts": {"test": "node --test"}}',
+      'a.test.js': `const { test } = require('node:test'); test('gpu', { skip: 'no CUDA' }, () => {}); ${otherTest}`,
+    }),
+  );
+  expect(stdout).toMatch(row);
+});
+
 it('names sources that no test covers', async () => {
   const { stdout } = await rehearse(
     repositoryWith({ 'package.json': '{"scripts": {"test": "echo ok 1"}}', 'api/a.rb': '' }),
