@@ -56,6 +56,7 @@ function carryOut(command: Command): Reply {
     told = command.pulls;
     return { type: 'pulls-noted' };
   }
+  if (command.type === 'report') return { type: 'reported' };
   if (command.type === 'cancel') {
     const view = service.task(command.task);
     if (view !== null) service.change({ ...view, state: cancel(view.state, command.reason, null, now()) });

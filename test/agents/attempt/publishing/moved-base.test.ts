@@ -203,6 +203,8 @@ describe('the proof', () => {
     ['no-new-tests', 'no test', fix, 'adds or changes no test'],
     [null, 'nothing but a test', addsTest('2 3'), 'Verified'],
   ])('is %s for a change with %s', async (proof, _, first, sentence) => {
+    // Only a count shows that a new test which passes has run.
+    pc.personPushes({ Makefile: `${project.Makefile}\t@echo "# pass $$(ls test | wc -l)"\n` });
     const done = await work({ first });
     expect(done).toMatchObject({ verified: true, proof });
     expect(done.body).toContain(sentence);
