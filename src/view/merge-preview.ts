@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { MergeReasonType } from './merge-reason.ts';
 import { mergeReasonTypes } from './text/merge/merge-table.ts';
 
-/** No enum, because the list of reasons is no part of the released interface. */
+/** No enum, because the list of reasons is not part of the released interface. */
 const reasonTypeSchema = z
   .string()
   .refine((text) => mergeReasonTypes.some((type) => type === text)) as z.ZodType<MergeReasonType>;
