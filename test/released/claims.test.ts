@@ -23,7 +23,9 @@ it.skipIf(whyNotReleased !== null).each(releases.filter((release) => !isBefore(r
     if (release !== latestRelease) return;
     const read = await released.read();
     expect(read).toMatchObject(refs);
-    expect(read[0]?.content?.claim?.open).toEqual([{ task, summary: openTask.summary, notes: openTask.notes }]);
+    expect(read[0]?.content?.claim).toHaveProperty('open', [
+      { task, summary: openTask.summary, notes: openTask.notes },
+    ]);
     // That flag would keep the release from taking the task over.
     expect(read[0]?.content?.claim).not.toHaveProperty('hasUnreadableEnds');
   },
