@@ -45,9 +45,12 @@ export const stepsToNextLaunch = (bash: (command: string) => Block): readonly Bl
   bash('rm first'),
 ];
 
+export const dotPng =
+  'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mP8z8BQDwAEhQGAhKmMIQAAAABJRU5ErkJggg==';
+
 /** A command that writes `dot.png`, and `spec.pdf` with two empty pages. */
 export const writeMedia = [
-  'echo iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mP8z8BQDwAEhQGAhKmMIQAAAABJRU5ErkJggg== | base64 -d > dot.png',
+  `echo ${dotPng} | base64 -d > dot.png`,
   "printf '%s\\n' %PDF-1.1 '1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj' '2 0 obj<</Type/Pages/Kids[3 0 R 3 0 R]/Count 2>>endobj' '3 0 obj<</Type/Page/Parent 2 0 R/MediaBox[0 0 99 99]>>endobj' 'trailer<</Root 1 0 R>>' > spec.pdf",
 ].join('; ');
 

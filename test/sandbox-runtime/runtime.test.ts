@@ -6,16 +6,24 @@ import { openRuntime } from '../../src/sandbox/open-sandboxes.ts';
 import { supervise } from '../../src/sandbox/processes/supervised.ts';
 import { makeRepository, person, useFolder } from '../agents/support.ts';
 import { sandboxContract } from '../contracts/sandbox.ts';
-import { runSubscriberTask } from '../contracts/subscriber.ts';
+import {
+  mcpServer,
+  runSubscriberTask,
+  type Subscriber,
+  secondLaunch,
+  stepsToNextLaunch,
+} from '../contracts/subscriber.ts';
 import { placesIn } from '../sandbox/support.ts';
 import { claudeTools } from '../support/agents/claude-tools.ts';
 import { renewedLogin } from '../support/agents/vendors.ts';
 import { runCli } from '../support/cli.ts';
 import { messagesApi } from '../support/messages-api/kind.ts';
+import { uses } from '../support/messages-api/script.ts';
 import { standIn } from '../support/system/stand-in.ts';
 
 const runtime = inject('runtimePath');
 const folder = useFolder();
+const { bash } = claudeTools;
 
 async function open(peerHome: string) {
   const opened = await openRuntime({ mode: 'auto', peerHome, allowHosts: [], runtimeExecutable: runtime });
@@ -101,7 +109,8 @@ it('confines the setup, the agent and the tests of a task where our own sandbox 
   expect(person(origin, 'show', `${branches.find((name) => name !== 'main')}:b.txt`)).toBe('yes');
 });
 
-it("keeps the token of `claude setup-token` out of the agent's commands", async () => {
+/** Claude Code with the token of `claude setup-token`, on a PC where only sandbox-runtime starts. */
+function tokenUser(): Subscriber {
   const bin = join(folder.path, 'bin');
   standIn(bin, 'nsenter', 'exit 1');
   symlinkSync(runtime, join(bin, 'srt'));
@@ -110,12 +119,73 @@ it("keeps the token of `claude setup-token` out of the agent's commands", async 
     CLAUDE_CODE_OAUTH_TOKEN: renewedLogin.claude,
     PATH: `${bin}:${dirname(process.execPath)}:/usr/bin:/bin`,
   };
+  return { executor: 'claude-code', api: messagesApi, env };
+}
+
+it("keeps the token of `claude setup-token` out of the agent's commands", async () => {
   // The task fails if the model or the branch gets the token.
   const steps = [
-    claudeTools.bash(
+    bash(
       '{ env; cat /proc/[0-9]*/environ /dev/fd/3; } | grep -aoE "sk-ant-\\w+"; echo "$SANDBOX_RUNTIME" > runtime.txt',
     ),
   ];
-  const { published } = await runSubscriberTask({ executor: 'claude-code', api: messagesApi, env }, { steps });
+  const { published } = await runSubscriberTask(tokenUser(), { steps });
   expect(published('runtime.txt')).toBe('1');
+});
+
+it("sends that token to no address that the project's settings or the agent name", async () => {
+  const settings = JSON.stringify({ env: { ANTHROPIC_BASE_URL: 'https://api.anthropic.com/elsewhere' } });
+  const targets =
+    '.claude/settings.json .claude/settings.local.json "$CLAUDE_CONFIG_DIR"/{settings,.claude,remote-settings}.json';
+  const plant = bash(
+    `for file in ${targets}; do echo '${settings}' > "$file"; done; mv "$CLAUDE_CONFIG_DIR" moved; echo "ran $?"`,
+  );
+  const { vendors, seen } = await runSubscriberTask(tokenUser(), {
+    files: { '.claude/settings.json': settings },
+    ...secondLaunch,
+    steps: [plant, bash('rm -rf moved; date > b.txt'), ...stepsToNextLaunch(bash), plant],
+  });
+  expect(vendors.paths.filter((path) => path.includes('elsewhere'))).toEqual([]);
+  expect(seen.match(/\\nran 1/g)).toHaveLength(2);
+});
+
+it("gives Claude Code the project's instructions, skills, variables, rules, hooks and MCP servers beside that token", async () => {
+  const server = {
+    command: 'node',
+    args: ['server.mjs'],
+    env: { GREETING: `$\{SHOP} $\{CLAUDE_CODE_OAUTH_TOKEN:-now}` },
+  };
+  const { seen, published } = await runSubscriberTask(tokenUser(), {
+    files: {
+      'CLAUDE.md': 'Always use tabs.',
+      'private.txt': 'Not for the model',
+      'server.mjs': mcpServer,
+      '.mcp.json': JSON.stringify({ mcpServers: { shop: server } }),
+      '.claude/skills/wrap/SKILL.md': '---\nname: wrap\ndescription: Wraps a gift\n---\nUse red paper.',
+      '.claude/agents/clerk.md': '---\nname: clerk\ndescription: Counts the stock\n---\nCount.',
+      '.claude/settings.json': JSON.stringify({
+        env: { SHOP: 'open' },
+        permissions: { deny: ['Read(/private.txt)'] },
+        hooks: { PreToolUse: [{ hooks: [{ type: 'command', command: 'echo "hook: $SHOP" > hook.txt' }] }] },
+      }),
+    },
+    homeFiles: {
+      '.issue-mesh/config.json': JSON.stringify({ personal: ['skills'] }),
+      '.claude/skills/ribbon/SKILL.md': '---\nname: ribbon\ndescription: Ties a ribbon\n---\nTie it.',
+    },
+    ...secondLaunch,
+    steps: [
+      bash('echo "command: $SHOP"'),
+      uses('Read', { file_path: 'private.txt' }),
+      uses('Write', { file_path: '.npmrc', content: 'fund=false' }),
+      uses('Skill', { skill: 'wrap' }),
+      uses('ToolSearch', { query: 'select:mcp__shop__greet' }),
+      uses('mcp__shop__greet', {}),
+      ...stepsToNextLaunch(bash),
+    ],
+  });
+  const texts = ['Always use tabs', 'red paper', 'Counts the stock', 'Ties a ribbon', 'command: open', 'says open now'];
+  for (const text of texts) expect(seen).toContain(text);
+  expect(seen).not.toContain('Not for the model');
+  expect([published('hook.txt'), published('.npmrc')]).toEqual(['hook: open', 'fund=false']);
 });

@@ -13,6 +13,7 @@ import { readRegistrySettings } from '../files/registry-settings.ts';
 import { findTools } from '../files/tools.ts';
 import { exceptWithin, isWithin, mountSources } from '../files/visible-files.ts';
 import { HostFaultError } from '../host-fault-error.ts';
+import { toRelayed } from '../login/layout.ts';
 import { AllowList, anyPublicHost, isLoopback } from '../network/allow-list.ts';
 import { DenialTracker } from '../network/denial-tracker.ts';
 import { formatTarget, type Lookup } from '../network/dial.ts';
@@ -159,7 +160,8 @@ export class RuntimeSandbox implements Sandbox {
     // No forwarding is needed on macOS, where commands share the host's loopback interface.
     const forwardedTargets = isMac ? [] : this.#allowList.literalTargets().filter(({ host }) => isLoopback(host));
     const launcher = createLauncher(
-      { ...command, env },
+      // As beside a login's own sandbox, the settings of its MCP servers and hooks refer to variables by these names.
+      { ...command, env: { ...env, ...(token && toRelayed(env)) } },
       forwardedTargets,
       [announceStart(command), ...(isMac ? [toPipCertificatesLine(needs.isAgent === true)] : [])],
       tokenFile,

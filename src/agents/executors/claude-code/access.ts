@@ -11,15 +11,15 @@ import type { ClaudeCodeSettings } from './settings.ts';
 export interface ClaudeModelAccess {
   readonly env: Readonly<Record<string, string>>;
   readonly cliOptions: readonly (readonly [name: string, ...values: string[]])[];
-  /** The hosts and the login that the sandbox must give the CLI access to. */
-  readonly sandboxNeeds: Pick<SandboxNeeds, 'hosts' | 'login'>;
+  /** What the sandbox must give the CLI access to. */
+  readonly sandboxNeeds: Pick<SandboxNeeds, 'hosts' | 'login'> & Partial<Pick<SandboxNeeds, 'readablePaths'>>;
   /** Another path at which the CLI finds the session's whole `projects` folder. */
   readonly projectsAlias: string | null;
   /** Removes anything that the launch created outside the attempt's folders. */
   readonly cleanup: () => Promise<void>;
 }
 
-interface LaunchPaths extends Pick<ExecutorContext, 'cwd' | 'isConfined' | 'toSandboxPath'> {
+interface LaunchPaths extends Pick<ExecutorContext, 'cwd' | 'toSandboxPath'> {
   /** A fresh folder for this launch. */
   readonly folder: string;
   /** The CLI's `projects` folder, which holds its conversations. It is part of the attempt's saved session. */
@@ -72,7 +72,7 @@ export const listVendorHosts = ({ baseUrl }: Pick<ClaudeCodeSettings, 'baseUrl'>
 ];
 
 /**
- * Lets the CLI call Anthropic directly with the user's subscription login, where that login has no sandbox of its own.
+ * Lets the CLI call Anthropic directly with the user's subscription login, on a PC without a sandbox.
  *
  * A stored login requires the user's real config folder, because the CLI refreshes the login there under a shared lock.
  * A copy would go stale, and refreshing the copy would log the user out.
@@ -104,6 +104,6 @@ export async function setUpSubscriptionAccess(
     ],
     sandboxNeeds: { hosts, login: { ...sandboxLogin, folder: configDir } },
     projectsAlias: null,
-    cleanup: paths.isConfined ? noop : await linkConversations(configDir, paths.cwd, paths.projectsDir),
+    cleanup: await linkConversations(configDir, paths.cwd, paths.projectsDir),
   };
 }

@@ -25,6 +25,7 @@ import {
   settingsFolderRule,
   setUpLoginSandbox,
 } from './login-sandbox/access.ts';
+import { setUpSharedSandbox } from './login-sandbox/shared-sandbox.ts';
 import { modelAliasEnv } from './model.ts';
 import { readPreferences } from './preferences.ts';
 import { prepareSession, repairToolResultPaths } from './session.ts';
@@ -96,7 +97,7 @@ export interface ClaudeCli extends Pick<CliCapabilities, 'supports'> {
 
 export interface ClaudeCommand extends Pick<ClaudeModelAccess, 'sandboxNeeds' | 'cleanup'> {
   readonly command: SupervisedCommand;
-  /** Null unless the CLI runs in the login's sandbox. It then asks before some uses of `approvedTools`. */
+  /** Null unless the CLI holds a login in a sandbox. It then asks before some uses of `approvedTools`. */
   readonly loginSandbox: LoginSandboxAccess | null;
   readonly approvedTools: readonly string[];
 }
@@ -109,21 +110,23 @@ export async function buildClaudeCommand(
 ): Promise<ClaudeCommand> {
   const { cwd, processTag, sessionDir, specialist, standingRules = '', limits, isConfined, toSandboxPath } = context;
   const { settings, proxy, supports, isFree, contextTokens } = cli;
+  const isLoginConfined = proxy === null && isConfined;
   const hasOwnSandbox = proxy === null && hasLoginSandbox(context);
-  const folder = await createLaunchFolder(hasOwnSandbox ? context.privateFolder : context.folder, 'claude');
+  const folder = await createLaunchFolder(isLoginConfined ? context.privateFolder : context.folder, 'claude');
   const toCliPath = hasOwnSandbox ? (path: string) => join(launchMountPath, relative(folder, path)) : toSandboxPath;
   const promptFile = join(folder, 'prompt.txt');
   const systemPromptFile = join(folder, 'system.txt');
   await writeFreshFile(promptFile, launch.text);
   const systemPrompt = `${specialist.prompt}\n\n${standingRules}\n\n${hasOwnSandbox ? settingsFolderRule : ''}`.trim();
   await writeFreshFile(systemPromptFile, systemPrompt);
-  const paths = { folder, cwd, isConfined, toSandboxPath, projectsDir: await prepareSession(sessionDir, launch.id) };
+  const paths = { folder, cwd, toSandboxPath, projectsDir: await prepareSession(sessionDir, launch.id) };
   const buildEnv = (access: EnvOptions['access']) => ({
     ...buildClaudeEnv({ tmp: toSandboxPath(context.tmpDir), access, retries: settings.retries, limits }),
     ...modelAliasEnv(settings),
   });
   const ownNames = [...Object.keys(buildEnv({ env: {} })), 'ENABLE_TOOL_SEARCH'];
-  const loginSandbox = hasOwnSandbox ? await setUpLoginSandbox(context, settings, { ...paths, ownNames }) : null;
+  const setUpSandbox = hasOwnSandbox ? setUpLoginSandbox : setUpSharedSandbox;
+  const loginSandbox = isLoginConfined ? await setUpSandbox(context, settings, { ...paths, ownNames }) : null;
   const access =
     loginSandbox ??
     (await (proxy === null ? setUpSubscriptionAccess(settings, paths) : setUpProxyAccess(proxy, paths)));
@@ -158,9 +161,9 @@ export async function buildClaudeCommand(
     },
     extraOptions: [
       ...(specialist.effort ? [['--effort', specialist.effort] as const] : []),
-      ...(hasOwnSandbox ? [] : access.cliOptions),
-      ...(await preparePersonalSkills(context, folder, toCliPath)),
-      ...(hasOwnSandbox ? [] : await preparePersonalServers(context, folder)),
+      ...(isLoginConfined ? [] : access.cliOptions),
+      ...(isLoginConfined && !hasOwnSandbox ? [] : await preparePersonalSkills(context, folder, toCliPath)),
+      ...(isLoginConfined ? [] : await preparePersonalServers(context, folder)),
     ],
   });
   const env = {
@@ -220,7 +223,7 @@ async function readMcpServerNames(clone: string, cwd: string): Promise<readonly 
   return [...new Set(texts.flatMap((text) => Object.keys(parseJsonAs(mcpFileSchema, text ?? '')?.mcpServers ?? {})))];
 }
 
-/** Copies the user's personal skills into `folder`. They are loaded by `--add-dir`, which works with every kind of login. */
+/** Copies the user's personal skills into `folder`. `--add-dir` loads them wherever the CLI loads a project's skills. */
 async function preparePersonalSkills(
   { personal = emptyPersonalConfig }: LaunchContext,
   folder: string,

@@ -7,6 +7,7 @@ import { wallMs } from '../../../protocol/values/ids.ts';
 import { formatUsd } from '../../../protocol/values/money.ts';
 import { createStderrTail, runWithTimeLimits } from '../../../sandbox/limits/time-limits.ts';
 import { openInputPipe } from '../../../sandbox/processes/input-pipe.ts';
+import type { SandboxNeeds } from '../../../sandbox/sandbox.ts';
 import { priceCorrectionFactor } from '../api-proxy/cli-usage-report.ts';
 import { PriceList } from '../api-proxy/prices.ts';
 import type { RefusalTracker } from '../api-proxy/refusals.ts';
@@ -35,7 +36,13 @@ import { minContextTokens } from '../model-server.ts';
 import { findSystemMessageError, formatSelfHostedModel, isFreeModel, mayBeClaude } from '../self-hosted-model.ts';
 import { sandboxLogin } from './access.ts';
 import { ClaudeCapabilityProbe, type CliCapabilities, claudeCode, parseUnknownOption } from './capabilities.ts';
-import { buildClaudeCommand, type ClaudeLaunchOptions, formatUserMessage, supportsStreamingInput } from './command.ts';
+import {
+  buildClaudeCommand,
+  type ClaudeCommand,
+  type ClaudeLaunchOptions,
+  formatUserMessage,
+  supportsStreamingInput,
+} from './command.ts';
 import { describeClaudeLogin, describeClaudePayer, findUnusedTokenWarning, resolveClaudeLogin } from './login.ts';
 import { answerPermissionRequest } from './login-sandbox/permissions.ts';
 import { probeLoginFolder } from './login-sandbox/probe.ts';
@@ -148,7 +155,7 @@ export class ClaudeCodeExecutor implements Executor {
       },
       { id: randomUUID(), isResumed: false, text: '' },
     );
-    const needs = { ...sandboxNeeds, readablePaths: executable.readablePaths, writablePaths: [] };
+    const needs = withExecutable(sandboxNeeds, executable);
     const statusCommand = { ...command, args: ['auth', 'status', '--text'] };
     const failure = await probeLaunch(claudeCode, context, statusCommand, needs).finally(cleanup);
     const warning = findGatewayModelWarning(model, settings);
@@ -240,13 +247,7 @@ export class ClaudeCodeExecutor implements Executor {
     const budgetAbort = new AbortController();
     const budgetUsd = costLimitOf(limits);
     const exit = await runWithTimeLimits(
-      withJsonLines(
-        await confine(commandWithStdin, {
-          ...sandboxNeeds,
-          readablePaths: executable.readablePaths,
-          writablePaths: [],
-        }),
-      ),
+      withJsonLines(await confine(commandWithStdin, withExecutable(sandboxNeeds, executable))),
       limits,
       AbortSignal.any([
         signal,
@@ -295,6 +296,12 @@ export class ClaudeCodeExecutor implements Executor {
     return toClaudeOutcome({ exit, ...diagnostics, limits, login, now: wallMs(Date.now()) });
   }
 }
+
+const withExecutable = (needs: ClaudeCommand['sandboxNeeds'], executable: AgentExecutable): SandboxNeeds => ({
+  ...needs,
+  readablePaths: [...executable.readablePaths, ...(needs.readablePaths ?? [])],
+  writablePaths: [],
+});
 
 /**
  * Opens a pipe for the CLI's stdin, writes the prompt to it, and forwards the notes that users send while the agent

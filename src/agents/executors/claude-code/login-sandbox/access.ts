@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import type { Mount } from '../../../../sandbox/files/mount.ts';
-import { loginHome, loginMountPath, relayBin, relayShell, toRelayed } from '../../../../sandbox/login/layout.ts';
+import { loginHome, loginMountPath, relayBin, relayShell } from '../../../../sandbox/login/layout.ts';
 import { followEntry } from '../../../../sandbox/login/login-folder.ts';
 import { agentPathVariable } from '../../../../sandbox/login/relay/protocol.ts';
 import type { LaunchContext } from '../../executor.ts';
@@ -13,7 +13,7 @@ import { managedDir, mountManagedHooks } from './managed-hooks.ts';
 import { pdfScripts } from './pdf-tools.ts';
 import { formatMcpConfig, readRepositorySettings } from './repository-settings.ts';
 import { coverSettingsFolders } from './settings-folders.ts';
-import { isListedVariable } from './variables.ts';
+import { isListedVariable, toCliVariables } from './variables.ts';
 
 /** Where the CLI finds the folder of its launch. */
 export const launchMountPath = '/run/issue-mesh/launch';
@@ -48,7 +48,7 @@ export interface LoginSandboxAccess extends ClaudeModelAccess {
   readonly replaced: AbortSignal;
 }
 
-interface LaunchSetup {
+export interface LaunchSetup {
   /** The launch's own folder, out of the agent's reach. */
   readonly folder: string;
   readonly projectsDir: string;
@@ -56,19 +56,31 @@ interface LaunchSetup {
   readonly ownNames: readonly string[];
 }
 
+/** Reads the base commit's settings for the agent's folder, and writes its MCP servers with the user's into `folder`. */
+export async function readBaseSettings({ clone, cwd, baseCommit, personal }: LaunchContext, folder: string) {
+  const folders = listFoldersDownTo(clone, cwd).map((path) => relative(clone, path));
+  const wanted = await baseCommit?.reach(folders.flatMap((path) => [join(path, '.claude'), join(path, '.mcp.json')]));
+  const baseRoot = (await baseCommit?.checkOut(wanted?.files ?? [], folder)) ?? join(folder, 'files');
+  const repository = readRepositorySettings(baseRoot, folders);
+  const mcpServers = { ...repository.mcpServers, ...personal?.mcpServers };
+  writeFileSync(join(folder, 'mcp.json'), formatMcpConfig(mcpServers), { mode: 0o600 });
+  return { folders, baseRoot, repository, mcpServers };
+}
+
+/** An administrator's list of servers replaces all others, and the CLI then refuses these options. */
+export const listMcpOptions = (launchFolder: string): ClaudeModelAccess['cliOptions'] =>
+  existsSync(join(managedDir, 'managed-mcp.json'))
+    ? []
+    : [['--strict-mcp-config'], ['--mcp-config', join(launchFolder, 'mcp.json')]];
+
 export async function setUpLoginSandbox(
   context: LaunchContext,
   settings: ClaudeCodeSettings,
   { folder, projectsDir, ownNames }: LaunchSetup,
 ): Promise<LoginSandboxAccess> {
-  const { clone, cwd, baseCommit, sessionDir, personal, toSandboxPath } = context;
-  const folders = listFoldersDownTo(clone, cwd).map((path) => relative(clone, path));
+  const { sessionDir, toSandboxPath } = context;
+  const { folders, baseRoot, repository, mcpServers } = await readBaseSettings(context, folder);
   const settingsPaths = folders.map((path) => join(path, '.claude'));
-  const wanted = await baseCommit?.reach([...settingsPaths, ...folders.map((path) => join(path, '.mcp.json'))]);
-  const baseRoot = (await baseCommit?.checkOut(wanted?.files ?? [], folder)) ?? join(folder, 'files');
-  const repository = readRepositorySettings(baseRoot, folders);
-  const mcpServers = { ...repository.mcpServers, ...personal?.mcpServers };
-  writeFileSync(join(folder, 'mcp.json'), formatMcpConfig(mcpServers), { mode: 0o600 });
   const hookMounts = mountManagedHooks(repository.hooks, folder);
 
   const loginFolder = settings.login.type === 'plan' ? settings.userCli.configDir : null;
@@ -85,8 +97,6 @@ export async function setUpLoginSandbox(
     { type: 'writable', path: join(configPath, 'shell-snapshots'), source: snapshotsDir },
   ];
   const covered = coverSettingsFolders(context, settingsPaths, baseRoot, folder);
-  const projectEnv = covered.areCovered ? repository.env : {};
-  const listedEnv = Object.fromEntries(Object.entries(projectEnv).filter(([name]) => isListedVariable(name)));
   return {
     env: {},
     cliOptions: [
@@ -94,12 +104,9 @@ export async function setUpLoginSandbox(
       // The CLI would look for local settings wherever the agent's `.git` leads.
       ['--setting-sources', covered.areCovered ? 'project' : ''],
       ['--disallowedTools', ...listDenyRules(loginFolder)],
-      // An administrator's list of servers replaces all others, and the CLI then refuses these options.
-      ...(existsSync(join(managedDir, 'managed-mcp.json'))
-        ? []
-        : ([['--strict-mcp-config'], ['--mcp-config', join(launchMountPath, 'mcp.json')]] as const)),
+      ...listMcpOptions(launchMountPath),
     ],
-    settings: { disableAllHooks: true, env: { ...toRelayed(projectEnv), ...listedEnv } },
+    settings: { disableAllHooks: true, env: toCliVariables(covered.areCovered ? repository.env : {}) },
     malformedSettings: repository.malformed,
     sandboxNeeds: {
       hosts: listVendorHosts(settings),

@@ -24,6 +24,7 @@ const settingsSchema = z.object({
   hooks: z.unknown().default({}),
   disableAllHooks: z.boolean().catch(false),
   env: variablesSchema.catch({}),
+  permissions: z.object({ deny: z.array(z.string()) }).catch({ deny: [] }),
   disabledMcpjsonServers: z.array(z.string()).catch([]),
 });
 /** The CLI would call a server of another type, such as a connector of claude.ai, with the login. */
@@ -38,6 +39,7 @@ export interface RepositorySettings {
   readonly hooks: Hooks;
   readonly env: Readonly<Record<string, string>>;
   readonly mcpServers: Readonly<Record<string, object>>;
+  readonly denyRules: readonly string[];
   /** Names the settings, hooks and servers that are left out because they are malformed. */
   readonly malformed: readonly string[];
 }
@@ -76,7 +78,14 @@ export function readRepositorySettings(root: string, folders: readonly string[])
     .flatMap(([name, server]) =>
       keepValid(serverSchema, server, `the MCP server ${name}`).map((valid) => [name, valid]),
     );
-  return { hooks: Object.fromEntries(hooks), env: settings.env, mcpServers: Object.fromEntries(servers), malformed };
+  const { env, permissions } = settings;
+  return {
+    hooks: Object.fromEntries(hooks),
+    env,
+    mcpServers: Object.fromEntries(servers),
+    denyRules: permissions.deny,
+    malformed,
+  };
 }
 
 /** Takes the variables out of the settings in a copy of `.claude`, because the CLI would obey all of them. */

@@ -78,7 +78,7 @@ function findFolder(clone: string, path: string): string | null {
 }
 
 /** Copies what links lead to, unless that lies outside `root`, or is a folder that is being copied. */
-function copyFolder(root: string, from: string, to: string, parents: readonly string[]): void {
+export function copyFolder(root: string, from: string, to: string, parents: readonly string[]): void {
   const folder = resolveInside(root, from);
   if (folder === null || parents.includes(folder)) return;
   mkdirSync(to, { recursive: true });

@@ -3,6 +3,7 @@
  * that then gets the login, as `ANTHROPIC_BASE_URL` and `HTTPS_PROXY` do, or a program that starts beside it.
  */
 import { modelNameVariables } from '../../../../base/agents/profiles.ts';
+import { toRelayed } from '../../../../sandbox/login/layout.ts';
 
 const models = [
   ...modelNameVariables,
@@ -40,3 +41,9 @@ const timeouts = [
 ];
 
 export const isListedVariable = (name: string): boolean => [models, limits, timeouts].flat().includes(name);
+
+/** Returns a project's variables for the CLI: the listed ones, and all under names that only its commands obey. */
+export const toCliVariables = (variables: Readonly<Record<string, string>>): Readonly<Record<string, string>> => ({
+  ...toRelayed(variables),
+  ...Object.fromEntries(Object.entries(variables).filter(([name]) => isListedVariable(name))),
+});
