@@ -86,7 +86,7 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   tools:
     'The [tools and servers](setup.md#tools-and-versions) that the peer has installed. You can delete them while no task is running.',
   checks:
-    '[Cached information](../guides/tests.md#which-checks-run) about the checks of each repository. You can delete this folder.',
+    '[Cached information](../internals/checks.md#the-cache) about the checks of each repository. You can delete this folder.',
   workspaces: 'The clones in which agents work. `kept-*` folders hold unpublished work.',
   agentLogs: 'The [recent](limits.md#how-long-data-is-kept) output of agents.',
   service:

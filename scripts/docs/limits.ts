@@ -78,12 +78,12 @@ limit only if its row names a setting.
 | Cost per day | No limit | \`dailyBudgetUsd\`, \`meshDailyBudgetUsd\` |
 | Chances for an agent to fix failing checks, in each attempt | [${settings.maxFixes.default}](../guides/tests.md#what-verified-means) | \`maxFixes\` |
 | Time for a review by a second agent | [${duration(reviewTimeoutMs)}](../guides/agents.md#have-a-second-agent-review-each-change) | |
-| Time that finished work waits for another PC to test it, before it is published | [${duration(defaultTiming.workMoveTimeoutMs)}](../guides/placement.md#if-a-pc-cannot-run-your-tests). A draft can then [wait for days](../guides/placement.md#if-only-one-pc-can-run-your-test-command) for the only PC that can run its tests. | |
+| Time that finished work waits for another PC to test it, before it is published | [${duration(defaultTiming.workMoveTimeoutMs)}](../guides/unequal-pcs.md). A draft can then [wait for days](../guides/unequal-pcs.md#if-only-one-pc-can-run-your-test-command) for the only PC that can run its tests. | |
 | Time after which the claim of a silent PC expires | ${duration(defaultTiming.claimTtlMs)} | |
 | Time after which a PC takes over a task whose PCs are off | ${duration(defaultTiming.orphanDelayMs)} | |
 | Age up to which a PC takes over such a task to start it | ${duration(defaultTiming.orphanMaxAgeMs)} | |
 | Wait for an unreachable PC with saved work | ${duration(defaultTiming.savedWorkWaitMs)}, or ${duration(defaultTiming.maxReservationMs)} if it is busy | |
-| Time that a PC stays unfit for a repository | [${duration(defaultTiming.checkFaultMs)}](../guides/placement.md#unfit-pcs) | |
+| Time that a PC stays unfit for a repository | [${duration(defaultTiming.checkFaultMs)}](../guides/unequal-pcs.md#unfit-pcs) | |
 | Messages that you can send to a working agent | ${Limits.notes} for each task | |
 | Unfinished tasks submitted from one PC | ${Limits.openTasks} | |
 | Parts in a plan | [2 to ${Limits.parts}](../guides/parts.md#split-an-issue-into-several-pull-requests) | |
@@ -104,7 +104,7 @@ limit only if its row names a setting.
 | Time that the mesh waits for an expected CI check to start | ${duration(missingCheckTimeoutMs)} |
 | Time before the mesh warns about a CI check that is still running | ${duration(runningCheckTimeoutMs)} |
 | Time that a bot gets to resolve a conflict in its own pull request | [${duration(rebaseTimeoutMs)}](../guides/dependency-updates.md#what-happens-to-an-update) |
-| Commits from an agent, before the peer squashes them | [${maxCommits}](../guides/commits.md#what-happens-to-commits) |
+| Commits from an agent, before the peer squashes them | [${maxCommits}](publishing.md#what-happens-to-commits) |
 
 ## Setup and tests
 

@@ -1,6 +1,9 @@
 import { Limits } from './limits.ts';
 
-/** Adds two USD amounts and rounds to a millionth, so that floating-point errors do not accumulate. */
+/**
+ * Adds two USD amounts and rounds to a millionth, so that floating-point errors do not accumulate. The rounding also keeps
+ * stored signatures valid: `cborg` 6 and 7 encode exact multiples of 2^-24 below 2^-14 differently, and no such sum is one.
+ */
 export const addUsd = (a: number, b: number): number =>
   Math.min(Limits.sumUsd, Math.round((a + b) * 1_000_000) / 1_000_000);
 
