@@ -52,7 +52,7 @@ export type StepResult = Pick<Step, 'id' | 'name' | 'folder' | 'role'> & {
   readonly overwrittenPaths?: readonly string[];
   /** Set for a detected build: the id of the step that has run it. */
   readonly builtForId?: string;
-  /** Set for tests that have passed on the change: how only the changed test files have ended afterwards. */
+  /** How only the changed test files have ended afterwards, in the version that belongs to the checkout's code. */
   readonly narrowRun?: StepResult;
 } & (
     | { readonly type: 'passed' | 'skipped' | 'no-tests' }

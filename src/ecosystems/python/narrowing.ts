@@ -3,9 +3,15 @@ import { posix } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
 import type { Narrowing } from '../ecosystem.ts';
 
-/** pytest collects a file on its command line without asking the first hook. pytest 7 needs a package's `__init__.py`. */
-const toPlugin = (paths: readonly string[]): string => `import os
+/**
+ * pytest collects a file on its command line without asking `pytest_ignore_collect`. pytest 7 needs a package's `__init__.py`.
+ * A plugin that splits the suite would put other tests into this group, so the run then fails, and the whole suite runs.
+ */
+const toPlugin = (paths: readonly string[]): string => `import os, pytest
 WANTED = {os.path.realpath(os.path.join(os.environ["PEER_NARROW_FROM"], path)) for path in ${JSON.stringify(paths)}}
+def pytest_configure(config):
+    if any(config.getoption(name, None) not in (None, 1) for name in ("--splits", "--num-shards", "--test-group-count")):
+        raise pytest.UsageError("a suite that is split into groups runs as a whole")
 def pytest_ignore_collect(collection_path):
     if collection_path.is_file() and collection_path.name != "__init__.py" and os.path.realpath(collection_path) not in WANTED:
         return True

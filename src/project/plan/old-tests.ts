@@ -60,7 +60,7 @@ export function planOldTestsRetry(state: PlanState): readonly PlannedStrategy[] 
     // All failures would have to pass the second time, and tests that compile only in their new form cannot.
     const isSure = (one: TestRun): boolean =>
       stepsOf([one], results).some(failsToCompile) && stepsOf([one], state.change).every(hasPassed);
-    // The new form of these few files has just passed twice.
+    // These few files have just passed in their control.
     const failsNarrowly = stepsOf(strategy, results).some(
       (step) => run.narrowIds?.includes(step.id) && failsTests(step),
     );

@@ -32,6 +32,7 @@ import { createEmptyResult, type JobResult, lacksInstall, type Results } from '.
 import { orderJobs, tooSlow } from './allowance.ts';
 import { planCounts } from './counts.ts';
 import { collectResult, hasAnyStep, listTestIds, planBrowserComparisons, planJobs } from './jobs.ts';
+import { withControls } from './narrow-runs.ts';
 import { planOldTests, planOldTestsRetry, withOldTests } from './old-tests.ts';
 import { planProof } from './proof.ts';
 import { listStandIns, listUnmeasuredIds, withOwnResults, withStandIns } from './stand-ins.ts';
@@ -53,7 +54,7 @@ export function planRuns(input: PlanInput): readonly Run[] {
     ...testRuns,
     ...planJobs(checks, state),
     ...planCounts(state, listUnmeasuredIds(written)),
-    ...(isChangeAtFault(verdict) ? [] : [...planOldTests(own), ...proofRuns]),
+    ...(isChangeAtFault(verdict) ? [] : withControls([...planOldTests(own), ...proofRuns], own)),
     ...planJobs(repeats, state),
     ...planBrowserComparisons(state),
     // It runs alone, so it would stop whatever came after it.

@@ -41,9 +41,17 @@ export interface PlannedStrategy extends RunBase {
   readonly isRetry?: true;
   /** The steps that run only the changed test files. */
   readonly narrowIds?: readonly string[];
+  /** Set if its checkout then runs the control of the other narrow run, which needs the same code. */
+  readonly addsControl?: true;
 }
 
-export type Run = PlannedJob | PlannedStrategy;
+/** The test files of a failed narrow run, alone on the commit that they come from. */
+export interface PlannedControl extends Omit<PlannedStrategy, 'type'> {
+  readonly type: 'control';
+  readonly of: PlannedStrategy['type'];
+}
+
+export type Run = PlannedJob | PlannedStrategy | PlannedControl;
 
 export interface EndedRun {
   readonly run: Run;

@@ -1,3 +1,7 @@
+import { posix } from 'node:path';
+import { writeFreshFile } from '../../base/files/fresh-file.ts';
+import { clearWayInside } from '../../base/files/inside.ts';
+import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { awakeTime } from '../../sandbox/limits/awake-clock.ts';
 import {
   hasOwnTime,
@@ -28,6 +32,7 @@ import type { Checkout } from './checkouts/checkout.ts';
 import { type Checkouts, retryCold } from './checkouts/checkouts.ts';
 import type { LogPlace, Target } from './checkouts/target.ts';
 import type { InstallNeeds } from './setup/setup.ts';
+import { runnerFolder } from './shell/runner-folders.ts';
 import { type Deadline, limitDeadline, setupTimeoutMs } from './shell/shell.ts';
 import { StepRunner } from './step.ts';
 import { findTimeoutMs } from './time-limit.ts';
@@ -61,6 +66,8 @@ export interface JobRequest
   readonly endsAfter?: (step: StepResult) => boolean;
   /** Once all steps have ended, each of these runs too if its step has passed. */
   readonly narrowSteps?: NarrowSteps;
+  /** By path, the texts that replace the test files before those steps, which then run after a failure too. */
+  readonly controlFiles?: ReadonlyMap<string, string>;
   readonly onSetUp?: () => void;
   /** An install without a lock file that is older than this runs again. */
   readonly renewedSince?: InstallTimes;
@@ -78,6 +85,8 @@ export interface JobRun {
 /** These only say that CI runs the tests, or how to print their output. */
 const unremarkableVariablePattern =
   /^(?:CI$|SHELL$|TERM$|GITHUB_|RUST_BACKTRACE$)|(?:^|_)(?:CLI)?COLORS?(?:_FORCE)?$|TELEMETRY/;
+
+const controlFolder = posix.join(runnerFolder, 'control');
 
 const isTimedApart = (step: Step): boolean => isBuildStep(step) || hasOwnTime(step);
 
@@ -109,6 +118,9 @@ async function runInCheckout(target: Target, job: Job, request: JobRequest, isCo
   await using opened = await checkouts.openForJob(target, needs, { isCold, label, deadline: setupDeadline });
   const { checkout } = opened;
   request.onSetUp?.();
+  // Later, a server of the job could put a link in the way.
+  for (const [path, text] of request.controlFiles ?? [])
+    await writeFreshFile(clearWayInside(checkout.tree.clone, posix.join(controlFolder, path)), text);
   const runner = await openJob(checkout, job, target.changedPaths, { head: target.commit, base }, setupDeadline);
   const { runStep, durationsMs } = timeSteps(runner, target, job, request);
   const openedJob = { job, request, checkout, runStep, durationsMs };
@@ -127,17 +139,25 @@ async function runInCheckout(target: Target, job: Job, request: JobRequest, isCo
   steps.push(...listSetupResults(opened, steps));
   const cause = lacksTests || rest.isOver ? tooSlow : null;
   const described = await describeJob(checkout, runner, job, testIds);
-  const result = { ...described, steps: haveFailed ? steps : await withNarrowRuns(steps, runner, request), cause };
+  const isDue = request.controlFiles ? await swapTestFiles(checkout, runner, deadline) : !haveFailed;
+  const result = { ...described, steps: isDue ? await withNarrowRuns(steps, runner, request) : steps, cause };
   // A save would conflict with the working copy that downloads for this job, which would then start again.
   if (request.keepsCaches && !deadline.signal.aborted && !lacksDownload(job, result)) await checkout.keepCaches();
   return { result, testsMs, restMs: rest.usedMs, durationsMs };
 }
 
+async function swapTestFiles(checkout: Checkout, runner: StepRunner, deadline: Deadline): Promise<boolean> {
+  await runner.restoreSources(deadline);
+  const command = createCommand({ folder: '' }, 'swap the test files', `cp -R ${controlFolder}/. .`);
+  return (await checkout.shell.run('prepare', command, deadline)) === null;
+}
+
 /** They come last, so that nothing they write can change a check's result. The project is built by then. */
-async function withNarrowRuns(steps: readonly StepResult[], runner: StepRunner, { narrowSteps, deadline }: JobRequest) {
+async function withNarrowRuns(steps: readonly StepResult[], runner: StepRunner, request: JobRequest) {
+  const { narrowSteps, controlFiles, deadline } = request;
   const results: StepResult[] = [];
   for (const step of steps) {
-    const narrow = hasPassed(step) ? narrowSteps?.get(step.id) : undefined;
+    const narrow = controlFiles || hasPassed(step) ? narrowSteps?.get(step.id) : undefined;
     results.push(narrow ? { ...step, narrowRun: await runner.run({ ...narrow, builds: [] }, deadline, false) } : step);
   }
   return results;
@@ -270,7 +290,7 @@ export async function describeJob(checkout: Checkout, runner: StepRunner, job: J
 export async function runStrategy(
   target: Target,
   strategy: readonly TestRun[],
-  options: Pick<JobRequest, 'checkouts' | 'base' | 'deadline' | 'label' | 'endsAfter'>,
+  options: Pick<JobRequest, 'checkouts' | 'base' | 'deadline' | 'label' | 'endsAfter' | 'narrowSteps' | 'controlFiles'>,
   replacements: NarrowSteps = new Map(),
 ): Promise<Results> {
   const results: Record<string, JobResult> = {};

@@ -14,7 +14,7 @@ import { collectResult, hasAnyStep, needsComparison } from '../plan/jobs.ts';
 import { conclude, planRuns } from '../plan/plan.ts';
 import { provesChange } from '../plan/proof.ts';
 import { extendBackoff, listLackingJobs, shouldReinstall } from '../plan/reinstall.ts';
-import type { EndedRun, PlanInput, PlannedJob, PlannedStrategy, Run } from '../plan/state.ts';
+import type { EndedRun, PlanInput, PlannedControl, PlannedJob, PlannedStrategy, Run } from '../plan/state.ts';
 import {
   listCaseFiles,
   type NarrowSteps,
@@ -246,27 +246,47 @@ class Verification {
     return run;
   }
 
-  async #runStrategy(run: PlannedStrategy, deadline: Deadline): Promise<EndedRun> {
-    const { checkouts, change, start, withOnlyPaths, edits, onNotice } = this.#request;
+  async #findTarget(run: PlannedStrategy | PlannedControl): Promise<Target | null> {
+    const { before, change, withOnlyPaths } = this.#request;
+    if (run.type === 'control') return run.of === 'proof' ? change : before;
+    return run.type === 'proof' ? withOnlyPaths(change.changedPaths.filter(isTestFile)) : this.#oldTests;
+  }
+
+  async #readNarrowSteps({ pipeline, tree }: Target, ids: readonly string[]): Promise<NarrowSteps> {
+    const all = await readNarrowSteps(pipeline, tree, ids.length > 0 ? listCaseFiles(this.#request.edits) : []);
+    return new Map([...all].filter(([id]) => ids.includes(id)));
+  }
+
+  /** Returns what runs the changed test files of `target` in another checkout with the same code. */
+  async #readControl(target: Target, ids: readonly string[]) {
+    const controlFiles = new Map<string, string>();
+    for (const path of listCaseFiles(this.#request.edits)) {
+      const text = await target.tree.read(path);
+      if (text !== null) controlFiles.set(path, text);
+    }
+    return { controlFiles, narrowSteps: await this.#readNarrowSteps(target, ids) };
+  }
+
+  async #runStrategy(run: PlannedStrategy | PlannedControl, deadline: Deadline): Promise<EndedRun> {
+    const { checkouts, before, change, start, onNotice } = this.#request;
     const { narrowIds = [] } = run;
     if (run.isRetry) onNotice('the old tests failed; running them again, to rule out a flaky failure');
     const ended = { run, results: {}, testsMs: 0, restMs: null };
     try {
-      const target =
-        run.type === 'proof' ? await withOnlyPaths(change.changedPaths.filter(isTestFile)) : this.#oldTests;
-      const label = this.#toLabel(run.type === 'proof' ? 'proof' : 'old tests');
+      const target = await this.#findTarget(run);
+      const label = this.#toLabel(run.type.replace('-', ' '));
       const request = {
         checkouts,
         base: start.commit,
         deadline: limitDeadline(deadline, run.limitMs),
         label,
+        ...(run.addsControl && (await this.#readControl(run.type === 'proof' ? before : change, narrowIds))),
         ...(run.type === 'proof' && {
           endsAfter: (step: StepResult) => provesChange(step) && (!narrowIds.includes(step.id) || failsTests(step)),
         }),
       };
       if (target === null) return ended;
-      const all = await readNarrowSteps(target.pipeline, target.tree, narrowIds.length > 0 ? listCaseFiles(edits) : []);
-      const narrowSteps = new Map([...all].filter(([id]) => narrowIds.includes(id)));
+      const narrowSteps = await this.#readNarrowSteps(target, narrowIds);
       // Without a result, the planner asks for the whole suite.
       if (narrowSteps.size < narrowIds.length) return ended;
       // A repair that leaves the tests alone has the same proof.

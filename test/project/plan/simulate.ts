@@ -31,6 +31,8 @@ export interface PlanCase extends RepositoryCase {
   readonly narrowOnChange?: Endings;
   readonly narrowOnOldTests?: Endings;
   readonly narrowOnProof?: Endings;
+  /** By default, `narrowOnChange`. */
+  readonly onControl?: Endings;
   /** Whether runs have competed for the cores. */
   readonly hasOverlapped?: boolean;
   /** How steps end on either commit if no tests have run before them. */
@@ -98,10 +100,15 @@ function answer(run: Run, { basePipeline, narrowableIds }: PlanInput, planCase: 
     });
   if ('strategy' in run) {
     const narrowEndings = run.type === 'proof' ? planCase.narrowOnProof : planCase.narrowOnOldTests;
-    const results = jobsOf(basePipeline, run.strategy).map((job) => [
-      job.id,
-      toResult(narrowToTests(job, stepIdsOf(run.strategy)), run.narrowIds?.length ? narrowEndings : {}),
-    ]);
+    const results = jobsOf(basePipeline, run.strategy).map((job) => {
+      const part = narrowToTests(job, stepIdsOf(run.strategy));
+      const control = toResult(part, planCase.onControl ?? planCase.narrowOnChange);
+      const result = run.type === 'control' ? control : toResult(part, run.narrowIds?.length ? narrowEndings : {});
+      const steps = result.steps.map((step, at) =>
+        run.addsControl ? { ...step, narrowRun: control.steps[at] } : step,
+      );
+      return [job.id, { ...result, steps }];
+    });
     return { run, results: Object.fromEntries(results), testsMs: 0, restMs: null };
   }
   const { part, testIds } = run;

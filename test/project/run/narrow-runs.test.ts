@@ -25,25 +25,21 @@ describe('a verdict with `node --test`', () => {
   const toChange = (path = 'test/flour.test.js') => ({ 'mill.js': toMill('8'), [path]: spec('mill.flour() === 8') });
   const harmlessChange = { 'mill.js': toMill('3 + 4'), 'test/flour.test.js': spec('7 === mill.flour()') };
   const narrow = 'npm test (changed test files)';
-  const narrowRuns = [
-    'change: npm test',
-    `change: ${narrow}`,
-    'start: npm test',
-    `old tests: ${narrow}`,
-    `proof: ${narrow}`,
-  ];
+  const withControl = (place: string) => [narrow, 'swap the test files', narrow].map((name) => `${place}: ${name}`);
+  const firstRuns = ['change: npm test', `change: ${narrow}`, 'start: npm test'];
 
   test('warns and proves with only the edited file, which may have a space and a leading dash', async () => {
     const path = 'test/-fine flour.test.js';
     const { type, oldTests, proof, ran } = await repository.verify(toProject(undefined, path), toChange(path));
-    expect([type, oldTests?.result, proof, ran]).toEqual(['passed', 'fail', 'fails-without', narrowRuns]);
+    expect([type, oldTests?.result, proof]).toEqual(['passed', 'fail', 'fails-without']);
+    expect(ran).toEqual([...firstRuns, ...withControl('old tests'), ...withControl('proof')]);
   });
 
   test('takes a missed coverage threshold for no failed test', async () => {
     const project = toProject('node --test --experimental-test-coverage --test-coverage-lines=100');
     const { type, oldTests, proof, addsTests, ran } = await repository.verify(project, harmlessChange);
     expect([type, oldTests?.result, proof, addsTests]).toEqual(['passed', 'pass', 'passes-without', undefined]);
-    expect(ran).toEqual(narrowRuns);
+    expect(ran).toEqual([...firstRuns, ...withControl('old tests'), `proof: ${narrow}`]);
   });
 
   test('runs the whole suite if the edited file passes only after another one', async () => {
@@ -54,6 +50,23 @@ describe('a verdict with `node --test`', () => {
     const edits = { ...harmlessChange, 'test/flour.test.js': spec("!require('node:fs').unlinkSync('sack')") };
     const { oldTests, ran } = await repository.verify(project, edits);
     expect([oldTests?.result, ran.slice(-2)]).toEqual(['pass', ['old tests: npm test', 'proof: npm test']]);
+  });
+
+  const needsSack = "require('node:fs').existsSync('sack')";
+  test.each([
+    { version: 'the old', before: needsSack, edits: harmlessChange },
+    { version: 'the new', before: 'true', edits: { ...harmlessChange, 'test/flour.test.js': spec(needsSack) } },
+    { version: 'an added', before: 'true', edits: { ...harmlessChange, 'test/sack.test.js': spec(needsSack) } },
+  ])('neither warns nor proves if $version test needs what another file leaves behind', async ({ before, edits }) => {
+    const project = {
+      ...toProject('node --test --test-concurrency=1'),
+      'test/bran.test.js': spec("!require('node:fs').writeFileSync('sack', '')"),
+      'test/flour.test.js': spec(before),
+      'test/oats.test.js': spec('true'),
+      'test/rye.test.js': spec('true'),
+    };
+    const { oldTests, proof } = await repository.verify(project, edits);
+    expect([oldTests?.result, proof]).toEqual(['pass', 'passes-without']);
   });
 
   test('does not verify an edited test that is skipped', async () => {
@@ -95,6 +108,15 @@ describe.skipIf(lacks('pytest'))('pytest', () => {
       'tests/test_other.py': 'import missing\n',
     };
     expect(await runNarrowly(files, ['-fine flour_test.py', 'tests/test_ignored.py'])).toEqual([1, 0, 0]);
+  });
+
+  test('runs nothing if the suite is split into groups, whose tests depend on the other files', async () => {
+    const files = {
+      'pytest.ini': '[pytest]\naddopts = --splits 2\n',
+      'conftest.py': 'def pytest_addoption(parser): parser.addoption("--splits", type=int)\n',
+      'test_a.py': passing,
+    };
+    expect(await runNarrowly(files, ['test_a.py'])).toEqual([undefined, 0, undefined]);
   });
 
   test('counts a module that skips at import as skipped', async () => {
