@@ -13,7 +13,7 @@ export const tooSlow: CheckCause = { code: 'too-slow', subject: '' };
 const leftToCiMs = 24 * 60 * 60_000;
 
 /** A job that takes this many times as long as usual hangs, and the change may be the reason. */
-const hangFactor = 12;
+export const hangFactor = 12;
 const assumedDurationMs = 60_000;
 
 export const allowanceMsFor = (testsMs: number): number => Math.max(testsMs, 2 * 60_000);
@@ -32,8 +32,10 @@ export function isKnownTooSlow(job: Job, { knownJobs, nowMs }: BaseFacts): boole
   return durationMs === undefined && Math.abs(nowMs - cutOffAtMs) < leftToCiMs && !job.steps.some(hasOwnTime);
 }
 
-export function hangs({ id }: Job, { steps }: JobResult, restMs: number | null, { knownJobs }: BaseFacts): boolean {
-  return steps.some(isTimeout) && hangFactor * (knownJobs[id]?.durationMs || Infinity) < (restMs ?? 0);
+export function hangs(job: Job, { steps }: JobResult, restMs: number | null, input: PlanInput): boolean {
+  const timed = listEnded(input, job, 'time').find(({ results }) => results[job.id]?.cause === null);
+  const usualMs = input.knownJobs[job.id]?.durationMs ?? timed?.restMs;
+  return steps.some(isTimeout) && hangFactor * (usualMs || Infinity) < (restMs ?? 0);
 }
 
 /** The tests, then the other checks, then the jobs that only repeat the tests. In each group the quickest comes first. */

@@ -3,7 +3,7 @@ import { listFailedDownloads } from '../judge/browsers.ts';
 import { compareSummaries } from '../judge/failures.ts';
 import { commandNotFoundCode, findFailedService, isBlamed, isFailedDownload } from '../judge/step.ts';
 import { chooseStrategy, findNeededRuns, type SuiteInput } from '../judge/suite.ts';
-import { dependencyJobsOf, type Job, type Step, stepIdsOf, stepsThrough } from '../pipeline.ts';
+import { dependencyJobsOf, hasOwnTime, type Job, type Step, stepIdsOf, stepsThrough } from '../pipeline.ts';
 import {
   blockedHostsOf,
   findStep,
@@ -14,7 +14,7 @@ import {
   type Results,
   type StepResult,
 } from '../results.ts';
-import { allowanceMsOf, hangs, hasTimeFor, isKnownTooSlow, tooSlow } from './allowance.ts';
+import { allowanceMsOf, hangFactor, hangs, hasTimeFor, isKnownTooSlow, tooSlow } from './allowance.ts';
 import { type CutOffFailure, hadCutOffFailure, listCutOffFailures } from './cut-off.ts';
 import { isLintOrBuild, keepCommands, mergeResults, narrowJob, toRunnableIds, withoutTests } from './job-parts.ts';
 import { findEnded, listEnded, type PlanInput, type PlannedJob, type PlanState, toKey } from './state.ts';
@@ -83,7 +83,7 @@ export function planJobs(jobs: readonly Job[], state: PlanState): readonly Plann
   const testIds = listTestIds(state);
   const runs = jobs.flatMap(
     (job) =>
-      [planCheck, planComparison, planRetry]
+      [planCheck, planComparison, planRetry, planTiming]
         .map((plan) => plan(job, testIds, state))
         .find((run) => run !== null && !findEnded(state, run)) ?? [],
   );
@@ -200,6 +200,17 @@ function planRetry(job: Job, testIds: readonly string[], state: PlanState): Plan
       cutOff.map(({ id, failure }) => [id, [...failure.summary.failureLines.keys()]]),
     ),
   };
+}
+
+/** The baseline run leaves out tests that do not decide. If they are cut off, a short run shows whether the change hangs. */
+function planTiming(changedJob: Job, testIds: readonly string[], state: PlanState): PlannedJob | null {
+  const job = state.basePipeline.jobs.find(({ id }) => id === changedJob.id);
+  const last = listEnded(state, changedJob, 'check').at(-1);
+  if (!job || !last?.restMs || !last.results[job.id]?.steps.some(isTimeout) || job.id in state.start) return null;
+  const { durationMs, isGreen } = state.knownJobs[job.id] ?? {};
+  const isUntried = durationMs === undefined && isGreen === undefined && job.steps.some(({ role }) => role === 'test');
+  if (!isUntried || hasAnyStep(job, testIds) || job.steps.some(hasOwnTime)) return null;
+  return { type: 'time', key: toKey('time', job.id), job, part: job, testIds, restMs: last.restMs / hangFactor };
 }
 
 /** Returns a shorter run, if only linters and builds have failed, and every step of the job has a result. */

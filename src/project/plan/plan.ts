@@ -13,9 +13,10 @@
  * verdict that needs it, and the expected file of each case in `test/project/` lists them:
  *
  * - `compare` tells "fails" from "fails without the change too", and also serves as the count.
+ * - `time` tells a change that hangs from a job that is always too slow.
  * - `retry` keeps a flaky test from blaming the change, and the second `old-tests` keeps it from causing a warning.
  * - `old-tests` finds tests that were edited until they pass, and `proof` shows what the new tests catch. Both run only the
- *   changed test files if they can: see `narrow-runs.ts`.
+ *   changed test files if they can, and then a failure needs a `control`: see `narrow-runs.ts`.
  * - A fallback strategy, a job with a service and a job with only CI's packages each decide where the primary strategy
  *   cannot.
  * - Another job of CI with the same command has other variables, services or steps, or hides the command's exit code. The

@@ -13,10 +13,11 @@ interface RunBase {
 
 /**
  * - On the change: `check` is the usual run, and `retry` rules out a flaky failure while nothing else runs.
- * - On the base commit: `compare` looks for the change's failure, and `count` learns what the tests do there.
+ * - On the base commit: `compare` looks for the change's failure, and `count` learns what the tests do there. `time`
+ *   learns whether a job that was cut off on the change is usually quick. Nothing else reads its result.
  */
 export interface PlannedJob extends RunBase {
-  readonly type: 'check' | 'retry' | 'compare' | 'count';
+  readonly type: 'check' | 'retry' | 'compare' | 'count' | 'time';
   readonly job: Job;
   /** As much of the job as must run. */
   readonly part: Job;

@@ -29,7 +29,7 @@ const entrySchema = z.object({
     .optional()
     .catch(undefined),
   isGreen: z.boolean().optional(),
-  /** The steps that have run and failed on the last base commit. Only the agent's prompt reads this. */
+  /** The steps that have run and failed on the last base commit. Absent if the job has never run on one. */
   redStepIds: z.array(z.string()).readonly().optional(),
   /** By the id of a step that runs tests. */
   baseRuns: z

@@ -2,6 +2,7 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../base/exit.ts';
+import { ecosystems } from '../../ecosystems/table.ts';
 import { awakeTime } from '../../sandbox/limits/awake-clock.ts';
 import { type JudgeInput, judge } from '../judge/judge.ts';
 import type { Verdict } from '../judge/verdict.ts';
@@ -51,7 +52,18 @@ export type JobListener = (job: Job, number: number, count: number) => void;
 
 export interface RehearsalRequest extends Pick<JobRequest, 'checkouts' | 'deadline' | 'lastCall'> {
   readonly onJob?: JobListener;
+  /** Set for `peer doctor`, which reports on every job. */
+  readonly runsAll?: true;
 }
+
+/**
+ * Tests that do not decide need no run here if they pass on the change. Such a run would still fill a compiler's cache, and
+ * spare the wait for a comparison if the job has needed one before.
+ */
+const canWait = (job: Job, { tree }: Target, start: StartingCommit): boolean =>
+  job.steps.some(({ role }) => role === 'test') &&
+  start.recall(job).redStepIds === undefined &&
+  !ecosystems.some(({ cachesCompiledCode, sources }) => cachesCompiledCode && tree.pathsMatching(sources).length > 0);
 
 function endUnlessWanted(job: Job, signal: AbortSignal, lastCall: LastCall | undefined): AbortSignal {
   const controller = new AbortController();
@@ -61,13 +73,14 @@ function endUnlessWanted(job: Job, signal: AbortSignal, lastCall: LastCall | und
 
 export async function rehearse(target: Target, start: StartingCommit, jobs: readonly Job[], request: RehearsalRequest) {
   const { pipeline } = target;
-  const { checkouts, lastCall, onJob } = request;
+  const { checkouts, lastCall, onJob, runsAll } = request;
   const downloader = createDownloader(target, checkouts);
   let [testsMs, usedMs] = [0, 0];
   for (const [index, job] of jobs.entries()) {
     if (lastCall?.signal.aborted) return;
     onJob?.(job, index + 1, jobs.length);
     const testIds = [...listTestIds(toJudgeInput(pipeline, start)), ...listStandInIds(pipeline)];
+    if (!runsAll && !hasAnyStep(job, testIds) && canWait(job, target, start)) continue;
     const restMs = allowanceMsFor(testsMs);
     if (usedMs >= restMs && !hasAnyStep(job, testIds) && !job.steps.some(hasOwnTime)) {
       start.results[job.id] = createEmptyResult(tooSlow);
@@ -144,7 +157,7 @@ export class Rehearsal {
 /** Returns the verdict of a harmless change, and why a change to some other source file would not be verified. */
 export async function predict(target: Target, start: StartingCommit, request: RehearsalRequest) {
   const { pipeline } = target;
-  await rehearse(target, start, orderJobs(pipeline, start.factsFor(pipeline)), request);
+  await rehearse(target, start, orderJobs(pipeline, start.factsFor(pipeline)), { ...request, runsAll: true });
   const input = toJudgeInput(pipeline, start);
   const verdict: Verdict = judge({ ...input, pipeline: { ...pipeline, sources: [] } });
   return { verdict, input, gap: verdict.type === 'passed' ? judge(input).reason : null };

@@ -107,7 +107,7 @@ async function openOldTests({ checkouts, change, edits, withoutEdits }: VerifyRe
 
 type Runner = Pick<JobRequest, 'checkouts' | 'downloader'>;
 
-const isOnBase = ({ type }: Run): boolean => type === 'compare' || type === 'count';
+const isOnBase = ({ type }: Run): boolean => type === 'compare' || type === 'count' || type === 'time';
 const usesInstallOfChange = (run: Run): boolean => !isOnBase(run) && run.type !== 'proof';
 
 class Verification {
@@ -192,6 +192,12 @@ class Verification {
   async #runJob(run: PlannedJob, deadline: Deadline): Promise<EndedRun> {
     const { before, start, idleMeter, mustPass } = this.#request;
     const { job, part, testIds } = run;
+    // A step that this short run cuts off must not excuse a later failure, so the base commit does not keep its result.
+    if (run.type === 'time') {
+      const request = { ...this.#runner, testIds, restMs: run.restMs, deadline, base: start.commit };
+      const { result, testsMs, restMs } = await runJob(before, part, request);
+      return { run, results: { [job.id]: result }, testsMs, restMs };
+    }
     const label = run.type === 'count' ? this.#toLabel('without the change') : undefined;
     // After a baseline run that was cut short, each working copy would compile the dependencies again, as for
     // `go test -race`.

@@ -41,6 +41,8 @@ export interface PlanCase extends RepositoryCase {
   readonly remembered?: Endings;
   /** By the name of a step. */
   readonly seconds?: Readonly<Record<string, number>>;
+  /** The same on the base commit, if they differ. */
+  readonly secondsOnStart?: PlanCase['seconds'];
   /** By the name of a job. The time is 0. */
   readonly knownJobs?: Readonly<Record<string, KnownJob>>;
 }
@@ -83,7 +85,8 @@ function remember(input: PlanInput, step: StepResult): PlanInput {
 }
 
 function answer(run: Run, { basePipeline, narrowableIds }: PlanInput, planCase: PlanCase): EndedRun {
-  const { onStart, onChange, onRetry, onProof, onOldTests = [], withoutTests, seconds = {} } = planCase;
+  const { onStart, onChange, onRetry, onProof, onOldTests = [], withoutTests } = planCase;
+  const seconds = { ...planCase.seconds, ...(run.type !== 'check' && run.type !== 'retry' && planCase.secondsOnStart) };
   const byType: Partial<Record<Run['type'], Endings | undefined>> = {
     check: onChange,
     retry: onRetry ?? onChange,

@@ -96,6 +96,32 @@ test('the proof ends at its first failed test, and the old tests do not', async 
   expect([proof, on('proof', ran).length, on('old tests', ran).length]).toEqual(['fails-without', 1, 2]);
 });
 
+describe('tests that do not decide', () => {
+  const files = {
+    Makefile: 'test:\n\t@echo ok 1\n',
+    'a.txt': '',
+    ...workflow({ unit: job(['make test']), more: job(['sh test.sh']) }),
+    'test.sh': 'echo ok 1',
+  };
+  const countRuns = (ran: readonly string[]) => ran.filter((line) => line.endsWith('sh test.sh')).length;
+
+  test('run only on the change if they pass there', async () => {
+    const before = await rehearse(files);
+    const { type, ran } = await verify(files, { 'a.txt': 'new' });
+    expect([type, countRuns(before), countRuns(ran)]).toEqual(['passed', 0, 1]);
+  });
+
+  test('are in the baseline run once they have failed on the base commit', async () => {
+    const red = { ...files, 'test.sh': 'echo not ok 1; exit 1' };
+    expect((await verify(red, { 'a.txt': 'new' })).type).toBe('passed');
+    expect(countRuns(await rehearse(red))).toBe(1);
+  });
+
+  test("are in the baseline run if they can fill a compiler's cache", async () => {
+    expect(countRuns(await rehearse({ ...files, 'a.c': '' }))).toBe(1);
+  });
+});
+
 test("the baseline run's tests have normal priority, because the checks may wait for them", async () => {
   const files = projectIn('', {
     before: '[ -e "$HOME/rehearsing" ] || { nice > n; mv n "$HOME/rehearsing"; }',
