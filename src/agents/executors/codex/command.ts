@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { mkdir, realpath, symlink } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import type { TomlValue } from 'smol-toml';
@@ -8,7 +9,7 @@ import { copySkills, emptyPersonalConfig, type McpServer } from '../../specialis
 import type { LaunchOptions } from '../cli/driver.ts';
 import { createLaunchFolder } from '../cli/launch-folder.ts';
 import { hasLoginSandbox, type LaunchContext } from '../executor.ts';
-import { readRepositoryGuidance } from '../guidance.ts';
+import { listFoldersDownTo, readRepositoryGuidance } from '../guidance.ts';
 import {
   type CodexSandbox,
   describeBuiltInSandbox,
@@ -66,11 +67,18 @@ export async function buildCodexCommand(
   const { stringify } = await import('smol-toml');
   // A live search has OpenAI open any address, past the sandbox.
   const searchMode = context.allowsEveryHost === true ? 'live' : 'cached';
+  // Codex skips a hook that nobody has reviewed in its terminal. Here a hook can do no more than a command of the agent.
+  const hasSettings = listFoldersDownTo(context.clone, cwd).some((path) => existsSync(join(path, '.codex')));
+  const hookArgs = isRepositoryTrusted && hasSettings ? ['--dangerously-bypass-hook-trust'] : [];
   const configure = async (sandbox: CodexSandbox): Promise<SupervisedCommand> => {
     await writeFreshFile(join(codexHome, 'config.toml'), stringify({ ...config, ...sandbox.config, ...access.config }));
     return {
       file: cli.file,
-      args: buildCodexArgs({ ...sandbox, hasSearchOption: cli.hasSearchOption }, searchMode, resumedId),
+      args: buildCodexArgs(
+        { cwd: sandbox.cwd, args: [...sandbox.args, ...hookArgs], hasSearchOption: cli.hasSearchOption },
+        searchMode,
+        resumedId,
+      ),
       cwd,
       env: { ...buildAgentEnvironment(tmpDir), ...sandbox.env, CODEX_HOME: toSandboxPath(codexHome), ...access.env },
       processTag,
