@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { expect, inject, test } from 'vitest';
 import { testHandover } from '../contracts/handover.ts';
 import { describeInAMesh, type ModelSetup } from '../contracts/model-mesh.ts';
@@ -42,9 +43,25 @@ testHandover(setup, {
     '--allowedTools',
     'Bash',
   ],
+  paste: (text, path) => {
+    const source = { type: 'base64', media_type: 'image/png', data: readFileSync(path, 'base64') };
+    const message = {
+      role: 'user',
+      content: [
+        { type: 'text', text },
+        { type: 'image', source },
+      ],
+    };
+    return {
+      args: '-p --input-format stream-json --output-format stream-json --verbose --permission-mode acceptEdits --allowedTools Bash'.split(
+        ' ',
+      ),
+      stdin: `${JSON.stringify({ type: 'user', message })}\n`,
+    };
+  },
 });
 
-test('a session with a long tool result moves from a subscription to a key, and back', async () => {
+test('a session with a long tool result moves from a subscription to a key, and the work moves back', async () => {
   await using api = await messagesApi.start((call) => {
     const saved = /saved to: (\S+\.txt)/.exec(JSON.stringify(call.body))?.[1];
     const readSaved = turn([claudeTools.bash(`tail -n 1 ${saved} >> seen.txt`)]);
@@ -71,4 +88,7 @@ test('a session with a long tool result moves from a subscription to a key, and 
     expect(task.worker).toBe(worker.id);
   }
   expect(scene.fileAt(task.result?.commit ?? '', 'seen.txt')).toBe('40000\n'.repeat(3));
+  // Claude Code takes no conversation from a key to a subscription without a person, so the last one is new.
+  const turns = api.calls.filter(({ tools }) => tools.length > 0).map(({ turnsSoFar }) => turnsSoFar);
+  expect(turns).toEqual([0, 1, 2, 3, 4, 0, 1, 2]);
 });

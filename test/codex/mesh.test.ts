@@ -36,6 +36,10 @@ testHandover(setup, {
     return {};
   },
   args: (prompt, resume) => ['exec', '--dangerously-bypass-approvals-and-sandbox', ...(resume ?? []), prompt],
+  paste: (prompt, path) => ({
+    args: ['exec', '--dangerously-bypass-approvals-and-sandbox', '--image', path],
+    stdin: prompt,
+  }),
 });
 
 test('Codex finishes on another PC what Claude Code has begun, when the Claude plan has ended everywhere', async () => {

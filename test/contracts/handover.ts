@@ -12,6 +12,7 @@ import { git } from '../support/git/repository.ts';
 import { conversation, says, turn } from '../support/messages-api/script.ts';
 import { waitFor } from '../support/wait.ts';
 import type { ModelSetup } from './model-mesh.ts';
+import { dotPng } from './subscriber.ts';
 
 /** How a person runs the agent's own program, without a terminal. */
 export interface OwnAgent {
@@ -20,23 +21,28 @@ export interface OwnAgent {
   logIn(home: string, apiUrl: string): Env;
   /** `resume` is what `peer checkout` has printed, or null for a new conversation. */
   args(prompt: string, resume: readonly string[] | null): readonly string[];
+  /** Begins a conversation whose first message has the image at `path`, as after a paste. */
+  paste(prompt: string, path: string): { readonly args: readonly string[]; readonly stdin: string };
 }
 
 export function testHandover({ executor, api: kind, tools, env, planEnv }: ModelSetup, own: OwnAgent): void {
-  const personAt = (name: string, scene: Scene, api: ScriptedApi) => {
+  const personAt = (name: string, scene: Scene, api: ScriptedApi, loginEnv = env) => {
     const home = join(scene.mesh.folder, `${name}-person`);
     mkdirSync(home);
     const clone = cloneIn(home, scene);
-    const variables = { ...env(api.url, 'sk-of-the-person'), HOME: home, ...own.logIn(home, api.url) };
-    const talk = async (prompt: string, resume: readonly string[] | null): Promise<void> => {
-      const running = promisify(execFile)(own.program, own.args(prompt, resume), {
-        cwd: clone,
-        env: cleanEnv(variables),
-      });
-      running.child.stdin?.end();
+    const variables = { ...loginEnv(api.url, 'sk-of-the-person'), HOME: home, ...own.logIn(home, api.url) };
+    const run = async ({ args, stdin }: ReturnType<OwnAgent['paste']>): Promise<void> => {
+      const running = promisify(execFile)(own.program, args, { cwd: clone, env: cleanEnv(variables) });
+      running.child.stdin?.end(stdin);
       await running;
     };
-    return { clone, talk, peer: inClone(scene.peer(name), clone, { HOME: home }) };
+    const talk = (prompt: string, resume: readonly string[] | null) =>
+      run({ args: own.args(prompt, resume), stdin: '' });
+    const pasteImage = (prompt: string): Promise<void> => {
+      writeFileSync(join(home, 'dot.png'), dotPng, 'base64');
+      return run(own.paste(prompt, join(home, 'dot.png')));
+    };
+    return { clone, talk, pasteImage, peer: inClone(scene.peer(name), clone, { HOME: home }) };
   };
 
   const logins = [
@@ -44,7 +50,7 @@ export function testHandover({ executor, api: kind, tools, env, planEnv }: Model
     ...(planEnv ? [{ login: 'a subscription', meshEnv: planEnv }] : []),
   ];
   test.for(logins)(
-    'a conversation moves from a laptop to a PC with $login, and on to a third PC',
+    'a conversation with a pasted image moves from a laptop to a PC with $login, and on to a third PC',
     async ({ meshEnv }) => {
       await using api = await kind.start(
         conversation([
@@ -64,8 +70,8 @@ export function testHandover({ executor, api: kind, tools, env, planEnv }: Model
       await using scene = await Scene.start(starts, ['--executor', executor]);
       const [laptop, desktop, third] = [scene.peer('laptop'), scene.peer('desktop'), scene.peer('third')];
       for (const peer of [laptop, third]) await peer.cli(['pause']);
-      const first = personAt('laptop', scene, api);
-      await first.talk('Write the parser, which we call Quince.', null);
+      const first = personAt('laptop', scene, api, meshEnv);
+      await first.pasteImage('Write the parser, which we call Quince.');
       writeFileSync(join(first.clone, 'notes.txt'), 'by hand\n');
       const sent = await first.peer('submit', '--here', '--session', '--prompt', 'Finish the parser');
       expect(sent.stderr).toMatch(
@@ -79,7 +85,7 @@ export function testHandover({ executor, api: kind, tools, env, planEnv }: Model
         () => clonesOf(desktop).some((clone) => existsSync(join(clone, 'waiting'))),
         () => third.task(id),
       );
-      const last = personAt('third', scene, api);
+      const last = personAt('third', scene, api, meshEnv);
       const diff = await waitFor('its work is saved', async () => {
         const { stdout } = await last.peer('diff', id);
         return stdout.includes('b/waiting') && stdout;
@@ -97,6 +103,7 @@ export function testHandover({ executor, api: kind, tools, env, planEnv }: Model
       expect(JSON.stringify(calls.at(-1)?.messages)).toMatch(
         /Quince.*on the laptop.*Finish the parser.*at the desktop.*takes long.*finish it here/,
       );
+      expect(calls.filter(({ body }) => !JSON.stringify(body).includes(dotPng))).toEqual([]);
       // The model's thinking is signed with the setup of one PC. Claude Code drops it when the API objects, and goes on.
       expect(api.objections.filter((text) => !text.includes('`thinking` block'))).toEqual([]);
       expect(scene.github.pulls()).toEqual([]);

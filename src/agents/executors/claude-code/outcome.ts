@@ -90,6 +90,10 @@ function outcomeOfError(result: ResultEvent, launch: EndedClaudeLaunch): LaunchO
     return { type: 'failed', reason: `the agent's budget is spent (${message})`, isAtCostLimit: true };
   if (result.terminal_reason === 'prompt_too_long') return { type: 'no-session', reason: message };
   if (/No conversation found/.test(message)) return { type: 'no-session' };
+  // The CLI wants a person to confirm before a conversation of another provider goes to a subscription. The API proxy counts
+  // as one, so the work goes on in a new conversation.
+  if (result.resume_failed === true || result.api_error === 'stored_login_refused')
+    return { type: 'rejected', reason: `Claude Code has refused the conversation (${message})` };
   if (result.stop_reason === 'refusal' || (status === 400 && contentFilterPattern.test(message)))
     return { type: 'refused', reason: message };
   if (status === 400 && !launch.hasProxyRefused) return { type: 'rejected', reason: message };

@@ -23,7 +23,7 @@ export type LaunchOutcome =
   | ExecutorOutcome
   /** The conversation cannot be resumed: it does not exist, or it is too long for the model. */
   | { readonly type: 'no-session'; readonly reason?: string }
-  /** The vendor has answered with a status 400 that has no other meaning. The history may be the cause. */
+  /** The history may be why the CLI has refused, or why the vendor has answered with an unexplained status 400. */
   | { readonly type: 'rejected'; readonly reason: string }
   /** The vendor has refused the conversation under its usage policy. */
   | { readonly type: 'refused'; readonly reason: string }

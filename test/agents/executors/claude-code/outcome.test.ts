@@ -40,6 +40,17 @@ test('a finished run has its last message as the summary', () => {
   });
 });
 
+test.each([{ resume_failed: true }, { api_error: 'stored_login_refused' }])(
+  'a conversation that the CLI refuses with %j is replaced',
+  (facts) => {
+    const result = { type: 'result', subtype: 'success', is_error: true, result: 'Another provider', ...facts };
+    expect(outcomeIn([JSON.stringify(result)], exited(1))).toEqual({
+      type: 'rejected',
+      reason: 'Claude Code has refused the conversation (Another provider)',
+    });
+  },
+);
+
 const limited = (said: RegExp) => ({ code: 'usage-limit', said: expect.stringMatching(said) });
 
 test.each<[string, object]>([
