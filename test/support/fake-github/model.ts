@@ -116,6 +116,7 @@ export class RepositoryState {
   readonly #conversations = new Map<number, IssueState>();
   readonly #now: () => number;
   readonly deleted = new Set<number>();
+  readonly #answersOfGit = new Map<string, string>();
   #highestRemoved = 0;
   readonly codeOwners: readonly string[];
   readonly forkOf: string | null;
@@ -329,6 +330,14 @@ export class RepositoryState {
     return this.commitAt(`refs/heads/${name}`);
   }
 
+  /** Asks git about commits by their ids. The answer never changes, and each poll asks again, so git runs only once. */
+  readCommits(...args: readonly string[]): string {
+    const key = args.join(' ');
+    const answer = this.#answersOfGit.get(key) ?? git(this.gitDir, ...args);
+    this.#answersOfGit.set(key, answer);
+    return answer;
+  }
+
   /** The file or folder at a path. With a slash at the end, the entries of the folder. */
   entries(branch: string, path: string): readonly Entry[] {
     const lines = git(this.gitDir, 'ls-tree', '--full-tree', branch, '--', path).split('\n');
@@ -360,7 +369,7 @@ export class RepositoryState {
 
   /** The commits of a pull request, oldest first. */
   commitsIn({ baseCommit, commit }: PullState): readonly string[] {
-    return git(this.gitDir, 'rev-list', '--reverse', `${baseCommit}..${commit}`)
+    return this.readCommits('rev-list', '--reverse', `${baseCommit}..${commit}`)
       .split('\n')
       .filter((sha) => sha !== '');
   }

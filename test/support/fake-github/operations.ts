@@ -71,17 +71,17 @@ export const operations: Readonly<Record<string, Operation>> = {
   },
   'repos/compare-commits': ({ repository, params, shapes }) => {
     const { base = '', head = '' } = params;
-    const isBranch = repository.branch(base) !== null;
-    if (!(isBranch || hasCommit(repository, base, 7)) || !hasCommit(repository, head)) return notFound;
-    const sha = git(repository.gitDir, 'merge-base', isBranch ? `refs/heads/${base}` : base, head);
-    const paths = git(repository.gitDir, 'diff-tree', '-r', '--name-only', sha, head).split('\n').filter(Boolean);
+    const tip = repository.branch(base);
+    if (!(tip !== null || hasCommit(repository, base, 7)) || !hasCommit(repository, head)) return notFound;
+    const sha = repository.readCommits('merge-base', tip ?? base, head);
+    const paths = repository.readCommits('diff-tree', '-r', '--name-only', sha, head).split('\n').filter(Boolean);
     const files = paths.slice(0, 300).map((filename) => fill(shapes.description, 'diff-entry', { filename }));
     return ok(fill(shapes.description, 'commit-comparison', { merge_base_commit: { sha }, files }));
   },
   'repos/list-pull-requests-associated-with-commit': (call) => {
     const { repository, params, shapes } = call;
     const pulls = repository.pulls.filter(({ commit, baseCommit }) =>
-      git(repository.gitDir, 'rev-list', `${baseCommit}..${commit}`).includes(params.commit_sha ?? ''),
+      repository.readCommits('rev-list', `${baseCommit}..${commit}`).includes(params.commit_sha ?? ''),
     );
     return page(call, pulls, (pull) => ({
       ...shapes.pull(repository, pull, 'simple'),
@@ -354,7 +354,7 @@ function hasCommit(repository: RepositoryState, sha: string, minDigits = 40): bo
     return (
       /^[0-9a-f]+$/.test(sha) &&
       sha.length >= minDigits &&
-      git(repository.gitDir, 'rev-parse', '--verify', '--quiet', `${sha}^{commit}`).startsWith(sha)
+      repository.readCommits('rev-parse', '--verify', '--quiet', `${sha}^{commit}`).startsWith(sha)
     );
   } catch {
     return false;

@@ -31,7 +31,6 @@ export class Shapes {
   readonly description: Description;
   readonly #apiUrl: string;
   readonly #serverUrl: string;
-  readonly #statsByRange = new Map<string, string>();
 
   constructor(description: Description, apiUrl: string, serverUrl: string) {
     this.description = description;
@@ -202,8 +201,7 @@ export class Shapes {
 
   #sizeOf(repository: RepositoryState, { state, base, baseCommit, commit }: PullState): Json {
     const range = `${(state === 'open' && repository.branch(base)) || baseCommit}...${commit}`;
-    const stat = this.#statsByRange.get(range) ?? readDiffStat(repository, range);
-    this.#statsByRange.set(range, stat);
+    const stat = readDiffStat(repository, range);
     const countOf = (word: string): number => Number(new RegExp(`(\\d+) ${word}`).exec(stat)?.[1] ?? 0);
     return { additions: countOf('insertion'), deletions: countOf('deletion') };
   }
@@ -231,7 +229,7 @@ export class Shapes {
   commit(repository: RepositoryState, sha: string): Json {
     const url = `${this.#api(repository)}/git`;
     const format = '--format=%T%x00%P%x00%an%x00%ae%x00%aI%x00%cn%x00%ce%x00%cI%x00%B';
-    const fields = git(repository.gitDir, 'show', '--no-patch', format, sha).split('\0');
+    const fields = repository.readCommits('show', '--no-patch', format, sha).split('\0');
     const [tree, parents = '', name, email, date, committer, committerEmail, committed, message] = fields;
     return fill(this.description, 'git-commit', {
       sha,
@@ -254,8 +252,8 @@ export class Shapes {
 
   /** A commit as GitHub lists it for a pull request. */
   pullCommit(repository: RepositoryState, sha: string): Json {
-    const message = git(repository.gitDir, 'show', '--no-patch', '--format=%B', sha);
-    const date = git(repository.gitDir, 'show', '--no-patch', '--format=%cI', sha);
+    const message = repository.readCommits('show', '--no-patch', '--format=%B', sha);
+    const date = repository.readCommits('show', '--no-patch', '--format=%cI', sha);
     return fill(this.description, 'commit', { sha, commit: { message, committer: { date } } });
   }
 
@@ -326,9 +324,9 @@ function dependenciesOf(repository: RepositoryState, issue: IssueState): Json {
 }
 
 /** Empty if the repository lacks a commit, such as that of a fork, or if the two have no merge base. */
-function readDiffStat({ gitDir }: RepositoryState, range: string): string {
+function readDiffStat(repository: RepositoryState, range: string): string {
   try {
-    return git(gitDir, 'diff', '--shortstat', range);
+    return repository.readCommits('diff', '--shortstat', range);
   } catch {
     return '';
   }
