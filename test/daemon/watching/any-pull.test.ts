@@ -5,23 +5,24 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { packCheck } from '../../../src/protocol/stored/result.ts';
 import { git } from '../../support/git/repository.ts';
 import { branch, startWithOthersPull, startWithPull, updateBranch } from './open-pull.ts';
+import { startOthersInMemory } from './open-pull-in-memory.ts';
 
 type Mesh = Awaited<ReturnType<typeof startWithOthersPull>>;
+type MemoryMesh = Awaited<ReturnType<typeof startOthersInMemory>>;
 
 const passes = { checks: [packCheck('npm test', 'passed')] };
 const fails = { verified: false, checks: [packCheck('npm test', 'failed')] };
 const conflicts = { conflicts: true, verified: undefined, base: undefined } as const;
 const dayMs = 24 * 3_600_000;
 
-const stepsOf = (mesh: Mesh) => mesh.submitted().map((source) => source.type === 'pull' && source.why);
+const stepsOf = (mesh: Mesh | MemoryMesh) => mesh.submitted().map((source) => source.type === 'pull' && source.why);
 
-async function label(mesh: Mesh): Promise<void> {
-  mesh.github.pulls();
+async function label(mesh: MemoryMesh): Promise<void> {
   await mesh.clock.pass(1_000);
-  mesh.github.label(mesh.number, 'peer', 'anna');
+  mesh.label('peer');
 }
 
-async function push(mesh: Mesh): Promise<void> {
+async function push(mesh: Mesh | MemoryMesh): Promise<void> {
   await mesh.clock.pass(1_000);
   mesh.push(updateBranch);
 }
@@ -58,11 +59,11 @@ describe('`/peer merge` on somebody else’s pull request', () => {
     ['fails its tests', fails, 'fix'],
     ['conflicts', conflicts, 'conflict'],
   ])('starts no agent if it %s, and says that `/peer` would', async (_, findings, wait) => {
-    await using mesh = await startWithOthersPull();
+    await using mesh = await startOthersInMemory();
     await mesh.say('/peer merge');
     await mesh.settle();
     mesh.endStep(findings);
-    expect([await mesh.settle(), stepsOf(mesh), mesh.pull().draft]).toEqual([wait, ['recheck'], false]);
+    expect([await mesh.settle(), stepsOf(mesh), mesh.pull().isDraft]).toEqual([wait, ['recheck'], false]);
     // These words must stay true after a repair.
     expect(mesh.notices().at(-1)).toMatch(
       /has not merged commit \w{7}\.(?!.*resolve the).*only after a `\/peer` comment/,
@@ -76,8 +77,8 @@ describe('`/peer merge` on somebody else’s pull request', () => {
   });
 
   test('takes no comment for a request, but a newer one blocks the merge', async () => {
-    await using mesh = await startWithOthersPull();
-    mesh.github.discussion().review({ pull: mesh.number, author: 'anna', state: 'COMMENTED', body: 'Rename this.' });
+    await using mesh = await startOthersInMemory();
+    mesh.review('commented', 'Rename this.');
     await mesh.say('/peer merge');
     await mesh.settle();
     await mesh.say('Wait for the release.');
@@ -86,7 +87,7 @@ describe('`/peer merge` on somebody else’s pull request', () => {
   });
 
   test.each(['before', 'after'])('does not cover a commit that is pushed later, %s the first test', async (when) => {
-    await using mesh = await startWithOthersPull();
+    await using mesh = await startOthersInMemory();
     await mesh.say('/peer merge');
     if (when === 'after') {
       await mesh.settle();
@@ -98,7 +99,7 @@ describe('`/peer merge` on somebody else’s pull request', () => {
   });
 
   test('does not cover a later commit that a label has had tested', async () => {
-    await using mesh = await startWithOthersPull();
+    await using mesh = await startOthersInMemory();
     await label(mesh);
     await mesh.say('/peer merge');
     await push(mesh);
@@ -133,7 +134,7 @@ describe('`/peer merge` on somebody else’s pull request', () => {
   });
 
   test('stays refused if an older version has refused it', async () => {
-    await using mesh = await startWithOthersPull();
+    await using mesh = await startOthersInMemory();
     const id = await mesh.say('/peer merge');
     await mesh.say(`<!-- issue-mesh:answer to ${id} -->\nMerge this one yourself.`, 'mesh-bot');
     expect([await mesh.settle(), stepsOf(mesh)]).toEqual([undefined, []]);
@@ -143,7 +144,9 @@ describe('`/peer merge` on somebody else’s pull request', () => {
 describe('the label on somebody else’s pull request', () => {
   test('tests each new commit, and keeps the result in one comment', async () => {
     await using mesh = await startWithOthersPull();
-    await label(mesh);
+    mesh.github.pulls();
+    await mesh.clock.pass(1_000);
+    mesh.github.label(mesh.number, 'peer', 'anna');
     await mesh.settle();
     expect(mesh.openStep()?.title).toBe(`Test #${mesh.number}: Update left-pad`);
     mesh.endStep(passes);
@@ -159,31 +162,31 @@ describe('the label on somebody else’s pull request', () => {
   });
 
   test('brings an agent for a failure, and never makes it a draft', async () => {
-    await using mesh = await startWithOthersPull();
+    await using mesh = await startOthersInMemory();
     await label(mesh);
     await mesh.settle();
     mesh.endStep(fails);
     expect([await mesh.settle(), stepsOf(mesh)]).toEqual(['step', ['recheck', 'checks']]);
     await push(mesh);
     mesh.endStep(fails);
-    expect([await mesh.settle(), mesh.pull().draft]).toEqual(['fix', false]);
+    expect([await mesh.settle(), mesh.pull().isDraft]).toEqual(['fix', false]);
   });
 
   test('keeps the pull request followed until the agent of a withdrawn request is cancelled', async () => {
-    await using mesh = await startWithOthersPull();
+    await using mesh = await startOthersInMemory();
     const id = await mesh.say('/peer fix the lint');
     expect(await mesh.settle()).toBe('step');
-    mesh.github.editComment(id, 'I will fix the lint.');
+    mesh.editComment(id, 'I will fix the lint.');
     await mesh.settle();
     expect(mesh.openStep()).toBeUndefined();
   });
 
   test('does not bring `--auto-merge` with it', async () => {
-    await using mesh = await startWithOthersPull('any-branch');
+    await using mesh = await startOthersInMemory('any-branch');
     await label(mesh);
     await mesh.settle();
     mesh.endStep(passes);
-    mesh.approve();
+    mesh.review('approved');
     expect(await mesh.settle()).toBe('person');
   });
 });

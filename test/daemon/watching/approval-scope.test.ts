@@ -6,6 +6,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import * as repairDiffs from '../../../src/forge/git/repair-diffs.ts';
 import { commitFiles, git } from '../../support/git/repository.ts';
 import { branch, startWithOthersPull, startWithPull, updateBranch } from './open-pull.ts';
+import { startInMemory } from './open-pull-in-memory.ts';
 
 const start = () => startWithPull({ requiredChecks: [] }, false);
 type Mesh = Awaited<ReturnType<typeof start>>;
@@ -59,10 +60,10 @@ test('an approval in the second in which the pull request was opened counts', as
 
 describe('what was refused stays refused', () => {
   test.each(['/peer merge', '/peer use cents', '/peer stop'])('%s, once its author may write', async (command) => {
-    await using mesh = await start();
+    await using mesh = await startInMemory();
     await mesh.say(command, 'eve');
     await mesh.settle();
-    mesh.github.setAccess('eve', 'write');
+    mesh.letWrite('eve');
     await mesh.clock.pass(10 * 60_000);
     await mesh.say('Welcome, Eve.');
     expect(await mesh.reason()).toBe('not-approved');
@@ -114,11 +115,11 @@ describe('what was refused stays refused', () => {
   });
 
   test('an approval that a comment has cancelled, once that comment is deleted', async () => {
-    await using mesh = await start();
+    await using mesh = await startInMemory();
     await mesh.say('/peer merge');
     const id = await mesh.say('Wait.');
     await mesh.settle();
-    mesh.github.removeComment(id);
+    mesh.removeComment(id);
     expect([await mesh.reason(), mesh.notices().length]).toEqual(['cancelled-earlier', 1]);
   });
 });

@@ -4,9 +4,11 @@
 import { describe, expect, test } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import { OldTestResults } from '../../../src/protocol/checks.ts';
+import type { TaskResult } from '../../../src/protocol/state.ts';
 import { noReviewRules } from '../../support/fake-github/given.ts';
 import { git } from '../../support/git/repository.ts';
 import { branch, startWithPull } from './open-pull.ts';
+import { startInMemory } from './open-pull-in-memory.ts';
 
 /** No `--auto-merge`, and no rules. */
 const onFreePlan = () => startWithPull({ isOnFreePlan: true, requiredChecks: [], mayBypass: false }, false);
@@ -42,8 +44,8 @@ describe('`/peer merge`', () => {
     ['in a quote', '> /peer merge', 'anna'],
     ['in a code block', '    /peer merge', 'anna'],
     ['in an agent’s reply', '/peer merge\n\n<!-- issue-mesh: event 1 commit -->', 'anna'],
-  ])('is no yes %s', async (_, body, by) => {
-    await using mesh = await onFreePlan();
+  ] as const)('is no yes %s', async (_, body, by) => {
+    await using mesh = await startInMemory();
     await mesh.say(body, by);
     expect([await mesh.settle(), mesh.submitted()]).toEqual(['person', []]);
   });
@@ -62,7 +64,7 @@ describe('`/peer merge`', () => {
   test.each(['Looks fine.\r\n/peer merge', '/peer merge it'])(
     'is no yes in %j, starts no agent, and gets a hint',
     async (body) => {
-      await using mesh = await onFreePlan();
+      await using mesh = await startInMemory();
       await mesh.say(body);
       expect([await mesh.settle(), mesh.submitted()]).toEqual(['person', []]);
       expect(mesh.notices()).toEqual([
@@ -72,19 +74,19 @@ describe('`/peer merge`', () => {
   );
 
   test.each(['/peer merge, please', '/peer merge. Thanks!'])('is a yes in %j', async (body) => {
-    await using mesh = await onFreePlan();
+    await using mesh = await startInMemory();
     await mesh.say(body);
     expect([await mesh.settle(), mesh.submitted()]).toEqual(['merged', []]);
   });
 
   test('is no yes if an older version has given it to an agent', async () => {
-    await using mesh = await onFreePlan();
+    await using mesh = await startInMemory();
     const id = await mesh.say('/peer x');
     await mesh.settle();
     mesh.endStep();
-    const { at } = mesh.github.comments(mesh.number)[0] ?? expect.unreachable();
-    await mesh.clock.pass(Date.parse(at) - mesh.clock.now());
-    mesh.github.editComment(id, '/peer merge');
+    const { at } = mesh.forge.commentsOn(mesh.number)[0] ?? expect.unreachable();
+    await mesh.clock.pass(at - mesh.clock.now());
+    mesh.editComment(id, '/peer merge');
     await mesh.clock.pass(120_000);
     expect(await mesh.settle()).toBe('person');
     expect(mesh.notices()).toEqual([expect.stringContaining('that was already passed to an agent')]);
@@ -103,24 +105,24 @@ describe('`/peer merge`', () => {
   });
 
   test('after a stop merges, and resumes no agent', async () => {
-    await using mesh = await onFreePlan();
+    await using mesh = await startInMemory();
     await mesh.say('/peer stop');
     await mesh.say('/peer merge');
-    report(mesh, job('lint', 'failure'));
+    mesh.lint('failed');
     expect([await mesh.settle(), mesh.submitted()]).toEqual(['ci', []]);
-    report(mesh, job('lint', 'success'));
+    mesh.lint('passed');
     expect(await mesh.settle()).toBe('merged');
   });
 
   test('is held by a stop in backticks, which is no command', async () => {
-    await using mesh = await onFreePlan();
+    await using mesh = await startInMemory();
     await mesh.say('/peer merge');
     await mesh.say('`/peer stop`');
     expect(await mesh.settle()).toBe('consent');
   });
 
   test('stays stopped if the repository is watched anew', async () => {
-    await using mesh = await onFreePlan();
+    await using mesh = await startInMemory();
     await mesh.say('/peer merge');
     await mesh.say('/peer stop');
     await mesh.clock.pass(5_000);
@@ -165,8 +167,8 @@ describe('after a yes,', () => {
   test.each(['the pull request', 'its issue'])(
     'words on %s hold the merge, and the mesh says so once',
     async (place) => {
-      await using mesh = await startWithPull({ requiredChecks: [] }, 'any-branch');
-      mesh.approve();
+      await using mesh = await startInMemory('any-branch');
+      mesh.review('approved');
       for (const words of ['Wait, do not merge yet', 'I mean it']) {
         await mesh.say(words, 'anna', place === 'its issue' ? 7 : mesh.number);
         expect(await mesh.settle()).toBe('consent');
@@ -199,6 +201,17 @@ describe('after a yes,', () => {
     expect(await mesh.settle()).toBe('consent');
   });
 
+  test('a label on GitHub holds it, and a stranger or a bot there has given none', async () => {
+    await using mesh = await onFreePlan();
+    for (const by of ['eve', 'renovate[bot]']) await mesh.say('/peer merge', by);
+    expect([await mesh.settle(), mesh.submitted()]).toEqual(['person', []]);
+    mesh.github.label(mesh.number, 'do-not-merge', 'anna');
+    await mesh.say('/peer merge');
+    expect(await mesh.reason()).toBe('hold-label');
+    mesh.github.label(mesh.number, 'do-not-merge', 'anna', 'unlabeled');
+    expect(await mesh.settle()).toBe('merged');
+  });
+
   test('strangers, bots and the mesh with a person’s token hold nothing', async () => {
     await using mesh = await onFreePlan();
     await mesh.say('/peer merge');
@@ -220,11 +233,11 @@ describe('after a yes,', () => {
   test.each(['do-not-merge', 'do-not-merge/hold', '⛔ DON’T MERGE', 'status: on hold'])(
     'the label %s holds it',
     async (label) => {
-      await using mesh = await onFreePlan();
-      for (const name of [label, 'threshold']) mesh.github.label(mesh.number, name, 'anna');
+      await using mesh = await startInMemory();
+      for (const name of [label, 'threshold']) mesh.label(name);
       await mesh.say('/peer merge');
       expect([await mesh.settle(), mesh.notices()]).toEqual(['consent', [expect.stringContaining(label)]]);
-      mesh.github.label(mesh.number, label, 'anna', 'unlabeled');
+      mesh.label(label, false);
       expect(await mesh.settle()).toBe('merged');
     },
   );
@@ -250,56 +263,61 @@ describe('after a yes,', () => {
 
 describe('a yes', () => {
   /** Says yes, and lets an agent repair a red check. */
-  async function repaired(mesh: Mesh, findings = {}) {
-    report(mesh, job('lint', 'failure'));
+  async function repaired(mesh: Awaited<ReturnType<typeof startInMemory>>, findings: Partial<TaskResult>) {
+    mesh.lint('failed');
     await mesh.say('/peer merge');
     expect(await mesh.settle()).toBe('step');
     mesh.push(branch);
     mesh.endStep(findings);
-    report(mesh, job('lint', 'success'));
+    mesh.lint('passed');
     return mesh.settle();
   }
 
   test('lasts through the mesh’s own repair', async () => {
     await using mesh = await onFreePlan();
-    expect(await repaired(mesh)).toBe('merged');
+    report(mesh, job('lint', 'failure'));
+    await mesh.say('/peer merge');
+    expect(await mesh.settle()).toBe('step');
+    mesh.push(branch);
+    mesh.endStep();
+    report(mesh, job('lint', 'success'));
+    expect(await mesh.settle()).toBe('merged');
   });
 
   test('ends with a person’s commit that a repair has built on', async () => {
-    await using mesh = await onFreePlan();
-    report(mesh, job('lint', 'failure'));
+    await using mesh = await startInMemory();
+    mesh.lint('failed');
     await mesh.say('/peer merge');
     await mesh.settle();
     mesh.push(branch);
     await mesh.poll();
     mesh.push(branch);
     mesh.endStep();
-    report(mesh, job('lint', 'success'));
+    mesh.lint('passed');
     expect(await mesh.settle()).toBe('consent');
   });
 
   test('approves the changes to old tests before it, and not those of a later repair', async () => {
-    await using mesh = await onFreePlan();
+    await using mesh = await startInMemory();
     expect(await repaired(mesh, { oldTests: OldTestResults.indexOf('fail') })).toBe('expectations');
     await mesh.say('/peer merge');
     expect(await mesh.settle()).toBe('merged');
   });
 
   test('still approves the changes to old tests after a repair that has touched none', async () => {
-    await using mesh = await onFreePlan();
+    await using mesh = await startInMemory();
     expect(await repaired(mesh, { oldTests: OldTestResults.indexOf('fail'), sameTests: true })).toBe('merged');
   });
 
   test('lasts through an approval that only says thanks', async () => {
-    await using mesh = await onFreePlan();
+    await using mesh = await startInMemory();
     expect(await repaired(mesh, { oldTests: OldTestResults.indexOf('fail') })).toBe('expectations');
-    const approval = { author: 'anna', state: 'APPROVED', body: 'Thanks!', commit: mesh.head() } as const;
-    mesh.github.discussion().review({ ...approval, pull: mesh.number });
+    mesh.review('approved', 'Thanks!');
     expect(await mesh.settle()).toBe('merged');
   });
 
   test('brings an agent for a conflict that a recheck finds before the forge does', async () => {
-    await using mesh = await onFreePlan();
+    await using mesh = await startInMemory();
     mesh.push('main');
     await mesh.say('/peer merge');
     expect(await mesh.settle()).toBe('recheck');
@@ -320,7 +338,7 @@ describe('a yes', () => {
   });
 
   test('covers a person’s commit before it, also if no PC saw the two apart', async () => {
-    await using mesh = await onFreePlan();
+    await using mesh = await startInMemory();
     mesh.push(branch);
     await mesh.say('/peer merge');
     await mesh.settle();
@@ -329,7 +347,7 @@ describe('a yes', () => {
   });
 
   test('does not cover the commit for a request that was still open', async () => {
-    await using mesh = await onFreePlan();
+    await using mesh = await startInMemory();
     await mesh.say('/peer use cents');
     await mesh.say('/peer merge');
     expect(await mesh.settle()).toBe('step');
@@ -384,8 +402,8 @@ describe('a check that is not required', () => {
   });
 
   test('of the previous head counts as running, is named after five minutes, and is then passed over', async () => {
-    await using mesh = await onFreePlan();
-    report(mesh, job('lint', 'success'));
+    await using mesh = await startInMemory();
+    mesh.lint('passed');
     mesh.push(branch);
     await mesh.say('/peer merge');
     await mesh.settle();

@@ -7,12 +7,12 @@ import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import { alpha } from '../../peer/control/fake-service.ts';
 import type { FakeRepository } from '../../support/fake-github/given.ts';
 import { git } from '../../support/git/repository.ts';
-import { watchedMesh } from './polling-pc.ts';
+import { type AutoMerge, type pollingPc, watchedMesh } from './polling-pc.ts';
 
 export const branch = 'peer/issue-7';
 
 /** Issue 7 has a verified pull request. `main` requires the check `test`, but the mesh's token may bypass all rules. */
-export async function startWithPull(rules: Partial<FakeRepository> = {}, autoMerge: boolean | 'any-branch' = true) {
+export async function startWithPull(rules: Partial<FakeRepository> = {}, autoMerge: AutoMerge = true) {
   const mesh = await watchedMesh([{ number: 7, title: 'Fix it' }], undefined, autoMerge, {
     requiredChecks: ['test'],
     mayBypass: true,
@@ -26,7 +26,7 @@ export const updateBranch = 'renovate/left-pad';
 
 /** A bot has opened a pull request, which the mesh has never seen. `main` has no rules. */
 export async function startWithOthersPull(
-  autoMerge: boolean | 'any-branch' = false,
+  autoMerge: AutoMerge = false,
   rules: Partial<FakeRepository> = {},
   author = 'renovate[bot]',
 ) {
@@ -43,26 +43,12 @@ export async function startWithOthersPull(
 }
 
 async function follow(mesh: Awaited<ReturnType<typeof watchedMesh>>, number: number, branch: string) {
-  const { github, bare, service, clock } = mesh;
-  const poll = mesh.start('alpha');
-  await clock.pass(1_000);
+  const { github, bare, clock } = mesh;
   const head = () => git(bare, 'rev-parse', branch) as CommitId;
-  const openTask = () => service.tasks().find(({ state }) => !isTerminal(state));
   const pull = () => github.pulls()[0] ?? expect.unreachable();
-  // The report of the waiting issues travels as a status with the number 1.
-  const lastStatus = () =>
-    service.commands
-      .flatMap((command) => (command.type === 'pulls' ? command.pulls : []))
-      .findLast((status) => status.number === number && status.waiting === undefined);
   return {
     ...mesh,
-    number,
-    head,
-    pull,
-    poll,
-    lastStatus,
-    preview: () => mesh.previewOf(number),
-    openStep: () => openTask()?.task.body,
+    ...(await startPolling(mesh, { number, branch, head, pull, tip: mesh.tip })),
     said: () => github.comments(number).map(({ body }) => body),
     push: (to: string) =>
       git(bare, 'update-ref', `refs/heads/${to}`, git(bare, 'commit-tree', 'main^{tree}', '-p', to, '-m', 'more')),
@@ -77,6 +63,40 @@ async function follow(mesh: Awaited<ReturnType<typeof watchedMesh>>, number: num
       return github.comment(place, by, body);
     },
     notices: () => github.comments(number).flatMap(({ author, body }) => (author === 'mesh-bot' ? body : [])),
+  };
+}
+
+interface OpenPull<Pull> {
+  readonly number: number;
+  readonly branch: string;
+  readonly head: () => CommitId;
+  readonly pull: () => Pull;
+  /** The tip of the base branch, as a result names it. */
+  readonly tip: () => string;
+}
+
+/** Returns what a test does with the mesh, whichever forge has the pull request. */
+export async function startPolling<Pull extends { readonly state: string }>(
+  pc: ReturnType<typeof pollingPc>,
+  { number, branch, head, pull, tip }: OpenPull<Pull>,
+) {
+  const { service, clock } = pc;
+  const poll = pc.start('alpha');
+  await clock.pass(1_000);
+  const openTask = () => service.tasks().find(({ state }) => !isTerminal(state));
+  // The report of the waiting issues travels as a status with the number 1.
+  const lastStatus = () =>
+    service.commands
+      .flatMap((command) => (command.type === 'pulls' ? command.pulls : []))
+      .findLast((status) => status.number === number && status.waiting === undefined);
+  return {
+    number,
+    head,
+    pull,
+    poll,
+    lastStatus,
+    preview: () => pc.previewOf(number),
+    openStep: () => openTask()?.task.body,
     waitsFor: () => service.tasks()[0]?.pull?.waitsFor,
     /** Like `settle`, with the exact reason. */
     async reason() {
@@ -97,7 +117,7 @@ async function follow(mesh: Awaited<ReturnType<typeof watchedMesh>>, number: num
       worker = alpha,
     ) {
       const pullRequest = { number, url: 'u', state: 'open' } as const;
-      const result = { branch, commit: head(), pullRequest, verified: true, base: mesh.tip(), ...findings };
+      const result = { branch, commit: head(), pullRequest, verified: true, base: tip(), ...findings };
       const state = endAttempt(
         assign(initialState, worker, clock.now()),
         { type: 'done', result, digest },
