@@ -20,6 +20,7 @@ import { EventQueue } from './queue.ts';
 import { Random } from './random.ts';
 import type { Pc, RunOptions, RunResult, Traffic } from './result.ts';
 import { runCommuterWeek } from './scenario/commuter/run.ts';
+import { dismissAlone } from './scenario/dismissal.ts';
 import { Faults } from './scenario/faults.ts';
 import { Holiday } from './scenario/holiday.ts';
 import { runMembership } from './scenario/membership-run.ts';
@@ -155,6 +156,7 @@ class Run {
     this.#look();
     if (this.#hasHoliday) this.#goOnHoliday();
     this.#replacement?.settle(this.#living);
+    this.#dismiss();
     const traffic = this.#rest();
     const { history, failovers, judge, named, log } = this.#observers;
     return {
@@ -276,6 +278,13 @@ class Run {
     new Holiday(this.#world, this.#random.fork('holiday'), this.#people, this.#observers).pass(absent);
     this.#untilAllEnded();
     this.#look();
+  }
+
+  /** Not beside another version, because the previous release passes no dismissal on. */
+  #dismiss(): void {
+    const random = this.#random.fork('dismissals');
+    if (this.#options.beside === undefined && random.chance(this.#traits.people.dismissals))
+      dismissAlone(this.#world, this.#living, random, this.#observers);
   }
 
   #liveUntil(untilMs: number): void {

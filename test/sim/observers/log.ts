@@ -180,6 +180,7 @@ function lineOf(observation: Observation): Omit<Line, 'at'> | null {
     case 'shows':
       return { about: observation.task, text: `${observation.peer} shows ${observation.phase ?? 'nothing'}` };
     case 'shows-merged-task':
+    case 'shows-dismissed-task':
       return { about: observation.task, text: `${observation.peer} shows it as ${observation.resolution ?? 'open'}` };
     case 'told': {
       const { peer, run, report } = observation;

@@ -123,6 +123,8 @@ type PeerObservation =
   | { readonly type: 'shows-result'; readonly view: Pick<TaskView, 'task' | 'state' | 'story'> }
   /** After a holiday: what this peer knows about a task whose pull request was merged before. */
   | { readonly type: 'shows-merged-task'; readonly task: TaskId; readonly resolution: string | null }
+  /** At the end of the run: what this peer knows about a task that a person has dismissed on a PC that was alone. */
+  | { readonly type: 'shows-dismissed-task'; readonly task: TaskId; readonly resolution: string | null }
   /** At the end of the run: from now on, a stolen PC must get nothing. `members`: what each living peer knows. */
   | { readonly type: 'shut-out'; readonly members: Readonly<Record<string, string>> }
   /** The thief gets a message. */

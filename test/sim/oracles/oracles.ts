@@ -33,7 +33,7 @@ import { DuplicatesEnd } from './results/duplicates.ts';
 import { EndsAreFinal } from './results/ends.ts';
 import { ForgeFence } from './results/forge.ts';
 import { OneGrant } from './results/grants.ts';
-import { KnownMerges } from './results/pull-ends.ts';
+import { KnownResolutions } from './results/resolutions.ts';
 import { RoundsGoOn } from './results/rounds.ts';
 import { EndsStopAgents } from './results/stopped-agents.ts';
 import { OneOfTwins } from './results/twins.ts';
@@ -93,7 +93,7 @@ export class Judge implements Observer {
       new EndsStopAgents(report, this.#electorates),
       new RoundsGoOn(report),
       new OneGrant(report),
-      new KnownMerges(report),
+      new KnownResolutions(report),
       new RecordedGrants(report),
       new NewestCheckpoint(report, this.registers, this.#electorates),
       new KeptForRetries(report, this.#electorates, idOf),

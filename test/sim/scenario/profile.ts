@@ -47,6 +47,8 @@ export interface PeopleTraits {
   readonly budgets: number;
   /** The share of runs that end with a month in which nobody is there. */
   readonly holidays: number;
+  /** The share of the runs at whose end a person dismisses a failed task on a PC that reaches nobody. */
+  readonly dismissals: number;
   /** The share of runs in which repositories are watched. */
   readonly watches: number;
   /** Of the others, the share of runs in which people submit more than may be open at once. */
@@ -117,6 +119,7 @@ const calm: Traits = {
     adopts: 0,
     budgets: 0,
     holidays: 0,
+    dismissals: 0,
     watches: 0,
     crowds: 0,
   },
@@ -165,6 +168,7 @@ const rough: Traits = {
     adopts: 0,
     budgets: 0,
     holidays: 0,
+    dismissals: 0,
     watches: 0.3,
     crowds: 0.1,
   },
@@ -219,6 +223,7 @@ const hostile: Traits = {
     adopts: 0.1,
     budgets: 0.3,
     holidays: 0.25,
+    dismissals: 0.25,
     watches: 0.3,
     crowds: 0.1,
   },

@@ -25,6 +25,12 @@ export const pruningMutants: readonly Mutant[] = [
     ],
   },
   {
+    id: 'dismissal-not-passed-on',
+    mistake: 'Resolutions: a peer keeps to itself a dismissal that a new neighbour has told it of',
+    breaks: ['I25'],
+    edits: [resolutions("step.broadcast({ type: 'resolution', task, resolution }, [from]);", ';')],
+  },
+  {
     id: 'continuable-pruned',
     mistake: 'Pruning: of many ended tasks, those that somebody may retry are pruned like all others',
     breaks: ['I13'],
