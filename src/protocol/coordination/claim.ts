@@ -30,7 +30,10 @@ export const claimHolderSchema = z.object({
   sees: z.array(peerIdSchema).max(Limits.peersPerClaim).readonly(),
   /** False while the worker reaches too few electors to publish its work. */
   hasQuorum: z.boolean(),
-  /** The holder's clock at its own last write. Other PCs copy it, so readers can tell their writes from a renewal (C3). */
+  /**
+   * The holder's clock at its own last write. Other PCs copy it, so readers can tell their writes from a renewal (C3). In a
+   * stored claim without it, any write counts.
+   */
   renewedAt: z.number().optional(),
   /** Set while the attempt waits to start. */
   isReservation: z.literal(true).optional(),
