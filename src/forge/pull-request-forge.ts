@@ -24,6 +24,7 @@ import { pushBranch, readTip, removeBranch } from './git/branches.ts';
 import { findCleanMerges } from './git/clean-merges.ts';
 import { RefusalError, workaroundFor } from './git/refusal.ts';
 import { fetchEditedSettings, fetchRepairDiffs, type RepairDiffs } from './git/repair-diffs.ts';
+import { isConflictRoutine } from './git/routine-conflict.ts';
 import { findUndoneFile, type RepairedChange, type Revision } from './git/undone-change.ts';
 import { type RepositoryName, slugOf } from './names.ts';
 import { findSubmoduleProblem, folderNameOf, resolveOtherRepositories } from './other-repositories.ts';
@@ -213,6 +214,10 @@ export class PullRequestForge implements Forge {
 
   async findCleanMerges(pull: Pick<Pull, 'branch' | 'base' | 'head'>): Promise<ReadonlyMap<CommitId, CommitId>> {
     return findCleanMerges(await this.remote(), pull, this.#scratchDir);
+  }
+
+  async isConflictRoutine(revision: Revision, baseTip: CommitId): Promise<boolean> {
+    return isConflictRoutine(await this.remote(), revision, baseTip, this.#scratchDir);
   }
 
   async findUndoneFile(change: RepairedChange): Promise<string | null> {

@@ -10,7 +10,7 @@ export async function fetchCommits(
   commits: readonly CommitId[],
   gitDir: string,
   depth = 1,
-): Promise<GitOptions> {
+): Promise<GitOptions & { readonly signal: AbortSignal }> {
   const options = { gitDir, signal: AbortSignal.timeout(timeoutMs) };
   await initBare(gitDir, commits[0] as CommitId);
   const args = ['-c', 'protocol.version=2', ...quietFetchArgs, `--depth=${depth}`, '--', remote.url];

@@ -75,6 +75,12 @@ export async function findEditedSettings(
   return new PullRequestForge(forge).fetchEditedSettings(before, after);
 }
 
+export async function hasRoutineConflict(forge: ForgeRepository, head: CommitId, baseTip: CommitId | null) {
+  if (baseTip === null) return false;
+  const mergeBase = await forge.host.findMergeBase(baseTip, head);
+  return mergeBase !== null && new PullRequestForge(forge).isConflictRoutine({ head, mergeBase }, baseTip);
+}
+
 /** Returns none if any head shares no commit with the base branch. */
 async function findRevisions(
   { host }: ForgeRepository,

@@ -1,4 +1,5 @@
 /** Replaces the functions through which the real code reaches a server, git, a disk or a real timer. */
+
 import { vi } from 'vitest';
 import type { Environment } from '../../../src/base/process-context.ts';
 import * as retry from '../../../src/base/retry.ts';
@@ -7,6 +8,7 @@ import * as config from '../../../src/daemon/startup/config.ts';
 import * as branches from '../../../src/forge/git/branches.ts';
 import * as cleanMerges from '../../../src/forge/git/clean-merges.ts';
 import * as repairDiffs from '../../../src/forge/git/repair-diffs.ts';
+import * as routineConflict from '../../../src/forge/git/routine-conflict.ts';
 import * as undoneChange from '../../../src/forge/git/undone-change.ts';
 import * as open from '../../../src/forge/open.ts';
 import type { ForgeServer } from '../../../src/forge/server.ts';
@@ -88,6 +90,7 @@ export function useMemoryForIo(forge: MemoryForge): Disposable {
       base: undoneOf(after).map(toNewFile),
       arrived: [],
     })),
+    vi.spyOn(routineConflict, 'isConflictRoutine').mockImplementation(async () => forge.overlap === 'change-log'),
     vi.spyOn(repairDiffs, 'fetchEditedSettings').mockResolvedValue([]),
     vi.spyOn(branches, 'removeBranch').mockImplementation(async (_remote, branch) => forge.branches.delete(branch)),
   ];

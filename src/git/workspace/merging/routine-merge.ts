@@ -29,6 +29,8 @@ type Options = GitOptions & { readonly scratch: string };
 interface ConflictingMerge extends Pick<StartingMerge, 'conflicts'> {
   readonly ours: CommitId;
   readonly theirs: CommitId;
+  /** For a shallow repository, in which git cannot find it. */
+  readonly mergeBase?: CommitId;
 }
 
 interface ResolvedFile {
@@ -57,11 +59,11 @@ export async function storeResolvedFile(
 
 /** Returns the files that need no judgement, and the conflicts that remain. Changes no repository. */
 export async function planRoutineMerge(
-  { ours, theirs, conflicts }: ConflictingMerge,
+  { ours, theirs, mergeBase, conflicts }: ConflictingMerge,
   options: Options,
 ): Promise<StartingMerge & { readonly files: readonly ResolvedFile[] }> {
   const files: ResolvedFile[] = [];
-  const ancestor = await findMergeBase(ours, theirs, options);
+  const ancestor = mergeBase ?? (await findMergeBase(ours, theirs, options));
   if (ancestor === null) return { files, conflicts, isRoutine: false };
   const theirFiles = new Map((await diffTrees(ancestor, theirs, options)).map(({ path, after }) => [path, after]));
   const shared = (await diffTrees(ancestor, ours, options)).filter(({ path }) => theirFiles.has(path));

@@ -13,6 +13,7 @@ import {
   compareOwnRepair,
   compareRepairs,
   findEditedSettings,
+  hasRoutineConflict,
   type Repair,
 } from '../../../forge/pulls/pull-commits.ts';
 import { findRemovedCommit, type RecordedBase } from '../../../forge/pulls/removed-commits.ts';
@@ -156,6 +157,13 @@ export const facts = {
     },
     key: byHead,
     lifetimeMs: untilRetry,
+    isReloadedBeforeMerge: false,
+  }),
+  /** Whether the conflict needs no agent. Further commits on the base branch rarely make a conflict easier. */
+  hasRoutineConflict: defineFact({
+    load: (source) => orWarn(source, hasRoutineConflict(source.forge, source.pull.head, source.baseTip)),
+    key: byHead,
+    lifetimeMs: (value) => (value === false ? Infinity : 5 * minuteMs),
     isReloadedBeforeMerge: false,
   }),
   /** The tasks that the commits name in their `Mesh-Task` trailers. */

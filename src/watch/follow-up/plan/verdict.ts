@@ -19,6 +19,7 @@ import { awaitsOtherPc, type Work } from '../../../view/work.ts';
 import { describeHead } from '../../report/head-text.ts';
 import { describeAgentWait } from '../../report/progress-text.ts';
 import type { Rule } from '../facts/fact.ts';
+import { facts } from '../facts/table.ts';
 import { hasOpenTask, nextAnswerOf, type PollInput, withThreads } from './input.ts';
 import { judgeMergeCommand } from './merge/approval.ts';
 import { findRepairDelay, findSufficientApproval } from './merge/decide.ts';
@@ -67,6 +68,7 @@ function* withConflictNote(section: VerdictSection | null, polled: PollInput): R
   const delay = yield* findRepairDelay(input);
   if (delay === null || (yield* findSufficientApproval(input))) return section;
   if (delay === 'repair-waits' && input.clearance.repair === undefined) return null;
+  if (delay === 'repair-waits' && (yield* facts.hasRoutineConflict()) === true) return section;
   return withNote(section, `${conflictNotes[delay]} To have the conflict resolved now, comment \`/peer\`.`);
 }
 

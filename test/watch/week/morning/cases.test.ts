@@ -69,8 +69,18 @@ test('after two repairs, the next one needs a comment or a push by a person', ()
 test('repairs without an agent count towards no limit', () =>
   play(
     async (morning) => {
-      for (let count = 0; count < 21; count += 1) await moveMain(morning, 2);
-      expect(morning.cost).toMatchObject({ agents: 0, pushes: 21, comments: 0 });
+      for (let count = 0; count < 21; count += 1) await moveMain(morning, 6);
+      expect(morning.cost).toMatchObject({ agents: 0, pushes: 3 * 21, comments: 0 });
+    },
+    { overlap: 'change-log' },
+  ));
+
+test('conflicts that need no agent wait for no quiet base branch, and get no warning', () =>
+  play(
+    async (morning, ...pulls) => {
+      morning.world.person.pushToMain(false);
+      await morning.pass(9 * minuteMs, () => pulls.some(({ body }) => body.includes('has a conflict')));
+      expect(conflictsOf(morning)).toEqual([false, false, false]);
     },
     { overlap: 'change-log' },
   ));

@@ -26,6 +26,8 @@ export interface NeededRepair {
   readonly isFirst?: boolean;
   /** Whether a person has been active on the pull request since the conflict appeared. */
   readonly isAwaited?: boolean;
+  /** Set if the repair needs no agent, so that repeating it after another merge costs no money. */
+  readonly isRoutine?: true;
 }
 
 export type RepairProgress =
@@ -121,8 +123,8 @@ function findUnapprovedRepair(line: MergeLine, holder: MergeLineEntry | undefine
     (isMergeComing
       ? undefined
       : find(
-          ({ isFirst, since }, entry) =>
-            (isFirst && entry === entries[0]) || now - Math.max(since, baseMovedAt) >= quietBaseMs,
+          ({ isFirst, isRoutine, since }, entry) =>
+            isRoutine || (isFirst && entry === entries[0]) || now - Math.max(since, baseMovedAt) >= quietBaseMs,
         ))
   );
 }
