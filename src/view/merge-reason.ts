@@ -73,7 +73,6 @@ type OtherReason =
       | 'stopped'
       | 'agent-working'
       | 'request-waiting'
-      | 'draft'
       | 'conflict'
       | 'repair-waits'
       | 'conflict-returns'
@@ -132,4 +131,6 @@ type OtherReason =
   | { readonly type: 'long-lived-head'; readonly branch: string }
   /** `pull` is the merged or closed pull request from the branch `base`. */
   | { readonly type: 'base-ended'; readonly base: string; readonly pull: number }
+  /** `isHeld`: the mesh's checks have made its own pull request a draft. */
+  | { readonly type: 'draft'; readonly isHeld?: true }
   | { readonly type: 'recheck-failed'; readonly isMergeOnly: boolean };

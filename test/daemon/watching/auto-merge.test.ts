@@ -278,6 +278,18 @@ describe('a recheck', () => {
   });
 });
 
+test('the mesh says how its own draft ends, and asks nobody to mark it as ready', async () => {
+  await using mesh = await start();
+  await mesh.say('/peer use cents');
+  await mesh.settle();
+  mesh.push(branch);
+  mesh.endStep({ verified: false });
+  await mesh.settle();
+  await mesh.say('/peer merge');
+  expect(await mesh.reason()).toBe('draft');
+  expect(mesh.notices().at(-1)).toContain('stays a draft until its checks pass');
+});
+
 describe('a draft for a red base', () => {
   async function drafted() {
     const mesh = await start();

@@ -441,7 +441,11 @@ export const mergeTable: MergeTable = {
     ...repairable,
     wire: 'draft',
     label: 'Draft',
-    text: 'the pull request is a draft, so fix the cause, or mark it as ready for review if you have made it a draft',
+    text: 'the pull request is a draft, and must be ready for review',
+    explain: ({ isHeld }) =>
+      isHeld
+        ? 'The pull request stays a draft until its checks pass. Push a fix, or comment `/peer` with a hint for the agent.'
+        : 'The pull request is a draft. Once it is complete, mark it as ready for review.',
   },
   conflict: {
     ...repairable,

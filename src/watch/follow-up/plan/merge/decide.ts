@@ -257,7 +257,7 @@ function* findDraft(input: MergeInput): Rule<Finding> {
   // about those tests, which tells the person more than the reason "draft".
   const isTooEarly = mayAcceptHold(input) && findMergeCommand(input) && !(yield* isHoldAccepted(input));
   const warnings = isTooEarly && (yield* findWarnings({ ...input, approval: () => judgeMergeCommand(input) }));
-  return warnings || { type: 'draft' };
+  return warnings || { type: 'draft', ...(input.trackedPull.task !== null && hasFailure(input) && { isHeld: true }) };
 }
 
 function* findConflict(input: PlanInput): Rule<Finding> {
