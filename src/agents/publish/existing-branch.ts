@@ -1,3 +1,4 @@
+import { clip } from '../../base/lines.ts';
 import { withRetries } from '../../base/retry.ts';
 import { findCommitForEvent } from '../../forge/git/branches.ts';
 import { WorkspaceError } from '../../git/errors.ts';
@@ -138,13 +139,15 @@ export class ExistingBranchPublisher implements Publisher {
   /** Reviewers get a reply even without a change. A person who asked for more gets the agent's words as a question. */
   async endWithoutChanges(summary: string | null, tip: CommitId): Promise<PublishOutcome> {
     const { followUp } = this.#target;
+    // A comment shows the first 1,000 characters of a reason, and they must include the advice.
+    const advice = adviseOnChecks(this.#target);
     if (
       followUp?.why !== 'reviews' &&
       !hasNothingToDo(summary) &&
       (await readOwnTextChange(this.#deps, this.#target)) === null
     )
       return unchangedResult(
-        summary && [summary, ...adviseOnChecks(this.#target)].join('\n\n'),
+        summary && [advice.length > 0 ? clip(summary, 500) : summary, ...advice].join('\n\n'),
         null,
         followUp === null,
       );

@@ -147,10 +147,14 @@ export function inheritsRemoval({ followUp }: ExistingBranch, description: WorkD
 }
 
 /** For an agent that has found nothing to repair. */
-export const adviseOnChecks = ({ followUp }: ExistingBranch): readonly string[] =>
-  followUp?.why === 'checks'
-    ? ['If no commit can fix a CI check, `peer watch --ignore-check NAME` lets issue-mesh ignore that check.']
-    : [];
+export function adviseOnChecks({ followUp }: ExistingBranch): readonly string[] {
+  if (followUp?.why !== 'checks') return [];
+  const page = URL.parse(followUp.logs?.[0]?.url ?? '')?.href;
+  return [
+    `If the CI job is flaky, rerun it${page === undefined ? '.' : `: <${page}>`}`,
+    'If no commit can fix a CI check, `peer watch --ignore-check NAME` lets issue-mesh ignore that check.',
+  ];
+}
 
 /** Whether the pull request edits old tests, but neither this commit nor what it merges has touched any of them. */
 export function hasSameTests({ verdict, files, mergedFiles = [] }: WorkDescription): boolean {

@@ -377,10 +377,13 @@ describe('more work on a pull request', () => {
   test('ends if the agent finds nothing to change', async () => {
     pc.opensPullRequests();
     pc.personPushes({ 'work.txt': 'first\n' }, branch);
-    const { reports } = pc.start('echo "It failed by chance."', jobFor(pullTask()));
+    const logs = [{ name: 'test', jobId: 5, url: 'https://forge.example/runs/4' }];
+    const { reports } = pc.start(`echo "It failed by chance.${' Really.'.repeat(300)}"`, jobFor(pullTask({ logs })));
     expect(await reports.wait('failed')).toMatchObject({
       final: true,
-      reason: expect.stringMatching(/changed nothing.*by chance.*--ignore-check/),
+      reason: expect.stringMatching(
+        /changed nothing.*by chance.*rerun it: <https:..forge.example.runs.4>.*--ignore-check/,
+      ),
     });
   });
 
@@ -389,7 +392,9 @@ describe('more work on a pull request', () => {
     pc.personPushes({ 'work.txt': 'first\n' }, branch);
     const { reports } = pc.start('echo "NOTHING TO DO: a secret is missing"', jobFor(pullTask()));
     await reports.wait('done');
-    expect(pc.forge.replies).toMatchObject([{ body: expect.stringMatching(/secret is missing.*--ignore-check/s) }]);
+    expect(pc.forge.replies).toMatchObject([
+      { body: expect.stringMatching(/secret is missing.*rerun it.*--ignore-check/s) },
+    ]);
   });
 
   test('ends if its branch was deleted', async () => {
