@@ -12,7 +12,7 @@ import type { AgentReport } from '../protocol/agent.ts';
 import type { Cause } from '../protocol/causes.ts';
 import { Limits } from '../protocol/values/limits.ts';
 import { HostFaultError } from '../sandbox/host-fault-error.ts';
-import { toShownMessage } from './prompt/last-message.ts';
+import { toPlainText, toShownMessage } from './prompt/last-message.ts';
 
 export type AttemptResult = Extract<AgentReport, { type: 'done' | 'failed' | 'refused' | 'quota' | 'stopped' }>;
 
@@ -37,11 +37,11 @@ export function unchangedResult(
   shouldAskUser: boolean,
 ): AttemptFailure {
   if (summary === null) return failedResult('the agent changed nothing; it said nothing', costUsd);
-  const result = failedResult(`the agent changed nothing; it said: ${summary}`, costUsd, true);
+  const result = failedResult(`the agent changed nothing; it said: ${toPlainText(summary)}`, costUsd, true);
   return shouldAskUser
     ? {
         ...result,
-        question: oneLine(`The agent changed no file. It said: ${summary}`, Limits.question),
+        question: oneLine(`The agent changed no file. It said: ${toPlainText(summary)}`, Limits.question),
         summary: toShownMessage(summary),
       }
     : result;

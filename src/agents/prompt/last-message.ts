@@ -135,8 +135,14 @@ export function fromProgramOutput(output: string): string {
   return isExact ? toNothingToDo(output) : output;
 }
 
-/** Returns the message as people read it. Every PC stores it, so it has a limit. */
-export const toShownMessage = (message: string): string => clip(withoutMarkers(message), Limits.plan).toWellFormed();
+/** Returns the message as people read it. An answer to several comments stands there once. */
+export function toPlainText(message: string): string {
+  const { summary, replies } = readLastMessage(message);
+  return [...new Set([summary, ...replies.values()])].filter(Boolean).join('\n\n');
+}
+
+/** Every PC stores the message, so it has a limit. */
+export const toShownMessage = (message: string): string => clip(toPlainText(message), Limits.plan).toWellFormed();
 
 /**
  * Joins the last messages of two runs. The last reply to a comment counts, and only the last run decides whether there

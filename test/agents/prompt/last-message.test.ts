@@ -118,3 +118,9 @@ test.each([
 ])('the description %j leaves the issue open with the text %j', (description, text) => {
   expect(takePartOf(description, 7)).toEqual({ text: text ?? description, isPartial: text !== null });
 });
+
+test('a shown message has the replies without their markers, and an answer to several comments once', () => {
+  const message =
+    'I have renamed it.\n\nREPLY 63\nDone.\n\n**REPLY #64:** Done.\n\nREPLY 65\nNOTHING TO DO: It is a constant.';
+  expect(toShownMessage(message)).toBe('I have renamed it.\n\nDone.\n\nIt is a constant.');
+});
