@@ -1,5 +1,6 @@
 import { usageError } from '../../base/exit.ts';
 import { findClosestWord } from '../../base/text/closest-word.ts';
+import { explainOtherPeriod } from '../../peer/home/config-messages.ts';
 import { type SettingName, settingNames, settingRows } from '../../peer/home/settings/table.ts';
 
 export interface ConfigFlags {
@@ -24,7 +25,7 @@ function parseKey(text: string): SettingKey {
   const containing = settingNames.find((known) => typed.length > 2 && simplify(known).includes(simplify(typed)));
   const nearest = findClosestWord(typed, settingNames) ?? containing;
   const hint = nearest === undefined ? `the settings are ${settingNames.join(', ')}` : `did you mean ${nearest}?`;
-  throw usageError(`${JSON.stringify(typed.slice(0, 60))} is not a setting: ${hint}`);
+  throw usageError(`${JSON.stringify(typed.slice(0, 60))} is not a setting: ${explainOtherPeriod(typed) ?? hint}`);
 }
 
 /** Shell completion reads `words`. */

@@ -15,7 +15,13 @@ export function formatConfigIssue(issue: SchemaIssue, rawConfig: unknown): strin
 }
 
 const formatUnknownSetting = (key: string): string =>
-  `${toTruncatedJson(key)} is not a known setting (did you mean ${JSON.stringify(findClosestWord(key, settingNames))}?)`;
+  `${toTruncatedJson(key)} is not a known setting (${explainOtherPeriod(key) ?? `did you mean ${JSON.stringify(findClosestWord(key, settingNames))}?`})`;
+
+/** `monthlyBudgetUsd` is no typing error. Whoever only renamed it would allow a month's amount each day. */
+export const explainOtherPeriod = (name: string): string | null =>
+  budgetNamePattern.test(name) && /hour|week|month|year|annual|total/i.test(name)
+    ? 'a budget is for one day, so put a day’s share into dailyBudgetUsd or meshDailyBudgetUsd'
+    : null;
 
 const budgetNamePattern = /budget|usd|cost|spend/i;
 const budgetAdvice =

@@ -121,6 +121,7 @@ describe('config.json', () => {
     [`{"sandbox": "${'x'.repeat(300)}"}`, `: "sandbox": "${'x'.repeat(58)}… is not valid: expected one of`],
     ['{"nme": "desk"}', ': "nme" is not a known setting (did you mean "name"?); correct it'],
     ['{"specialities": []}', ': "specialities" is not a known setting (did you mean "specialties"?)'],
+    ['{"monthlyBudgetUsd": 300}', ': "monthlyBudgetUsd" is not a known setting (a budget is for one day, so'],
     ['{"daily-budget-usd": 1}', ': "daily-budget-usd" is not a known setting (did you mean "dailyBudgetUsd"?)'],
     [
       '{"modelPrices": {"m": {"input": 1, "output": 2, "batch": 1}}}',
