@@ -72,20 +72,19 @@ async function runChecks(context: Context, { json, repo, with: others, fix }: Do
     return { checks, settings: null, advice, fixPrompt: null, checksFile: null };
   }
   const { dryRunRepository } = await import('../dry-run/dry-run-repository.ts');
-  const { checks, settings, isVerified, lacksRepository, fixPrompt, checksFile, stepsAdvice } = await dryRunRepository(
-    context,
-    repo,
-    flags,
-    others,
-    (found) => (json ? context.err : context.out)(formatChecks(context, found)),
-  );
+  const { checks, settings, isVerified, lacksRepository, skipsAll, fixPrompt, checksFile, stepsAdvice } =
+    await dryRunRepository(context, repo, flags, others, (found) =>
+      (json ? context.err : context.out)(formatChecks(context, found)),
+    );
   const settingsText = settings.map(({ command }) => `\n  ${command}`).join('');
   const advice = [
     stepsAdvice,
     settingsText && `To fix this, run on this PC:${settingsText}`,
     !fix &&
       fixPrompt !== null &&
-      'If the tests need a service, a variable or a setup step, add --fix to let an agent write .peer/checks.yml.',
+      (skipsAll
+        ? 'All tests have skipped themselves. Their conditions say what they lack, such as a GPU or a key.'
+        : 'If the tests need a service, a variable or a setup step, add --fix to let an agent write .peer/checks.yml.'),
     fix &&
       fixPrompt === null &&
       `No task was started: ${isVerified ? 'the tests already work' : lacksRepository ? 'the tests need another repository, which only --with can allow' : 'the cause is on this PC, not in the repository'}.`,

@@ -170,6 +170,7 @@ export async function dryRunRepository(
       settings: summary.settings,
       isVerified,
       lacksRepository,
+      skipsAll: verdict?.problem?.code === 'no-tests' && verdict.checks.some(({ skippedCount }) => skippedCount),
       fixPrompt,
       checksFile,
       stepsAdvice: ownCommand

@@ -1,15 +1,18 @@
 /** Whether the devices of the setting `allowDevices` can be used. */
+
 import { randomUUID } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { sanitizeLine } from '../../base/console-text.ts';
 import { launch } from '../../base/processes/launcher.ts';
 import {
   type DeviceName,
+  DeviceNames,
   type DeviceNode,
   findDeviceNodes,
   findUsableNodes,
   isDeviceSpecialty,
 } from '../../base/systems/devices.ts';
+import { configAddCommand } from '../../base/user-input/config-command.ts';
 import { Limits } from '../../protocol/values/limits.ts';
 import { runWithTimeLimits } from '../../sandbox/limits/time-limits.ts';
 import { buildAgentEnvironment } from '../../sandbox/processes/environment.ts';
@@ -21,10 +24,12 @@ import { selfTestStepTimeoutMs } from './self-test.ts';
 interface DeviceOptions {
   readonly allowDevices: readonly DeviceName[];
   readonly specialties: readonly string[];
+  readonly sandbox: string | null;
 }
 
 /** A missing node is only a warning, because its driver may load after the peer has started. */
-export async function checkDevices({ allowDevices: kinds, specialties }: DeviceOptions): Promise<readonly Finding[]> {
+export async function checkDevices(options: DeviceOptions): Promise<readonly Finding[]> {
+  const { allowDevices: kinds, specialties, sandbox } = options;
   const offered = new Set([...specialties, ...kinds.filter(isDeviceSpecialty)]);
   if (offered.size > Limits.specialties)
     return [
@@ -34,7 +39,14 @@ export async function checkDevices({ allowDevices: kinds, specialties }: DeviceO
   const absent = kinds.filter((kind) => nodes.every((node) => node.kind !== kind));
   // Only MIG needs these nodes, and most of them are for root.
   const closed = nodes.filter(({ mayOpen, path }) => !mayOpen && !path.startsWith('/dev/nvidia-caps/'));
+  const onlyClaimed = DeviceNames.filter(
+    (kind) => isDeviceSpecialty(kind) && specialties.includes(kind) && !kinds.includes(kind),
+  ).filter((kind) => sandbox !== 'off' || findUsableNodes([kind]).length === 0);
   return [
+    ...onlyClaimed.map(
+      (kind) =>
+        `this PC claims the specialty ${kind}, but its agents and tests can use no such device: if it has one, run \`${configAddCommand('allowDevices', [kind])}\` instead`,
+    ),
     ...absent.map((kind) => `allowDevices has ${kind}, but this PC has no such device now: check its driver`),
     ...(await Promise.all(closed.map(explainClosedNode))),
   ].map((text) => warningFinding(sanitizeLine(text)));

@@ -21,6 +21,7 @@ import { sanitizeLine, sanitizeName } from '../../base/console-text.ts';
 import { CliError } from '../../base/exit.ts';
 import { clip } from '../../base/lines.ts';
 import type { ProcessContext } from '../../base/process-context.ts';
+import { isDeviceSpecialty } from '../../base/systems/devices.ts';
 import { findClosestWord } from '../../base/text/closest-word.ts';
 import { configSetCommand } from '../../base/user-input/config-command.ts';
 import { forgeAddress } from '../../forge/http/address.ts';
@@ -356,7 +357,7 @@ export function missingSpecialistWarning(
   { specialists }: SpecialistCatalogue,
 ): string | null {
   const specialistsByName = resolveSpecialists(specialists);
-  const unmatchedSpecialties = specialties.filter((name) => !specialistsByName.has(name));
+  const unmatchedSpecialties = specialties.filter((name) => !specialistsByName.has(name) && !isDeviceSpecialty(name));
   if (unmatchedSpecialties.length === 0) return null;
   const suggestions = unmatchedSpecialties.flatMap(
     (name) => findClosestWord(name, [...specialistsByName.keys()]) ?? [],

@@ -210,6 +210,8 @@ it.each([
     }),
   );
   expect(stdout).toMatch(row);
+  expect(stdout).not.toContain('--fix');
+  expect(stdout.includes('All tests have skipped themselves')).toBe(otherTest === '');
 });
 
 it('names sources that no test covers', async () => {

@@ -157,7 +157,7 @@ it('specialties without a specialist are reported in one line', async () => {
   expect(missingSpecialistWarning(['backnd', 'backend', 'rust'], catalogue)).toMatch(
     /^none for backnd, rust \(did you mean backend\?\): /,
   );
-  expect(missingSpecialistWarning(['backend', 'general'], catalogue)).toBeNull();
+  expect(missingSpecialistWarning(['backend', 'general', 'gpu'], catalogue)).toBeNull();
 });
 
 describe('peer doctor', () => {
