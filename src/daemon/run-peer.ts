@@ -205,6 +205,9 @@ async function startForgeJobs(peer: RunningPeer): Promise<RunningWatcher> {
   const { context, home, service, offer, log, resources } = peer;
   await importLegacyEndedPulls(service, home.legacyPulls);
   const knownPulls = await KnownPulls.open(home.knownPulls, () => service.view().pulls());
+  await knownPulls.restore(service);
+  // A full disk must not fail the stop.
+  resources.defer(() => knownPulls.save().catch(() => {}));
   resources.defer(knownPulls.keepSaving());
   const watcher = startWatching(
     context,

@@ -86,10 +86,13 @@ function groupOf(work: Work, nowMs: number): GroupName {
   const repair = findRepairState(work);
   if (waitsFor === 'agent' || repair === 'running') return 'working';
   if (waitsFor === 'pc' || waitsFor === 'parts' || repair === 'queued') return 'waiting';
+  const isTracked = pull !== null && !(nowMs - Date.parse(pull.unknownSince ?? '') > pullTrackingMs);
+  // It was merging at a poll that is long past, so it needs the next poll, and no review.
+  if (isTracked && pull.placeInLine !== undefined && !pull.stopped && waitsFor === 'review') return 'waiting';
   if (nowMs - Date.parse(changedAt) < attentionPeriodMs && waitsFor !== 'request')
     return waitsFor === 'review' ? 'review' : 'person';
   // The mesh cannot tell whether a git server has merged a plain branch, so an old one counts as ended.
-  if (pull === null || nowMs - Date.parse(pull.unknownSince ?? '') > pullTrackingMs) return 'ended';
+  if (!isTracked) return 'ended';
   return waitsFor === 'request' ? 'waiting' : 'review';
 }
 

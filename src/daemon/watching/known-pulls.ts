@@ -1,9 +1,10 @@
 import { z } from 'zod';
 import { every } from '../../base/supervisor.ts';
 import { tryReadFile, writeAtomically } from '../../peer/home/files.ts';
+import type { PeerService } from '../../peer/service.ts';
 import { isRealPull } from '../../protocol/stored/old-pulls.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { type PullRequestStatus, pullIdOf, pullStatusSchema } from '../../protocol/watching/watch.ts';
+import { inBatches, type PullRequestStatus, pullIdOf, pullStatusSchema } from '../../protocol/watching/watch.ts';
 
 const saveIntervalMs = 10_000;
 
@@ -15,7 +16,7 @@ export class KnownPulls {
   readonly #path: string;
   readonly #listCurrent: () => readonly PullRequestStatus[];
   readonly #restored: readonly PullRequestStatus[];
-  #savedVersion: string;
+  #savedText: string;
 
   private constructor(
     path: string,
@@ -25,7 +26,7 @@ export class KnownPulls {
     this.#path = path;
     this.#listCurrent = listCurrent;
     this.#restored = restored;
-    this.#savedVersion = versionOf(restored);
+    this.#savedText = JSON.stringify(restored);
   }
 
   /** A missing or damaged file only costs those requests. */
@@ -40,25 +41,25 @@ export class KnownPulls {
     return [...new Map([...this.#restored, ...this.#listCurrent()].map((pull) => [pullIdOf(pull), pull])).values()];
   }
 
+  /** Lets `peer status` show the open pull requests as they were, until the next poll. A newer status wins. */
+  async restore(service: Pick<PeerService, 'sendCommand'>): Promise<void> {
+    const current = new Set(this.#listCurrent().map(pullIdOf));
+    const open = this.#restored.filter((pull) => pull.state === 'open' && !current.has(pullIdOf(pull)));
+    for (const pulls of inBatches(open)) await service.sendCommand({ type: 'pulls', pulls });
+  }
+
   /** Returns a function that stops the saving. */
   keepSaving(): () => void {
     return every('saving the statuses of pull requests', saveIntervalMs, () => this.save());
   }
 
-  /** Writes the file if more than a status's time has changed. */
   async save(): Promise<void> {
     const pulls = this.list()
       .toSorted((a, b) => b.at - a.at)
       .slice(0, Limits.pulls);
-    const version = versionOf(pulls);
-    if (version === this.#savedVersion) return;
-    await writeAtomically(this.#path, JSON.stringify(pulls));
-    this.#savedVersion = version;
+    const text = JSON.stringify(pulls);
+    if (text === this.#savedText) return;
+    await writeAtomically(this.#path, text);
+    this.#savedText = text;
   }
 }
-
-const versionOf = (pulls: readonly PullRequestStatus[]): string =>
-  pulls
-    .map((pull) => `${pullIdOf(pull)} ${pull.state} ${pull.digest} ${pull.wait}`)
-    .sort()
-    .join('\n');
