@@ -21,7 +21,7 @@ export const costRowSchema = z.object({
   costUsd: costUsdSchema,
   /** The part of `costUsd` that went into other people's pull requests. Absent if none did. */
   othersUsd: z.number().nonnegative().optional(),
-  /** The number of agent runs. An attempt and its review each count as one run. */
+  /** The number of agent runs. A repair of failing checks and a review each count as another run. */
   runs: z.int().nonnegative(),
   /** The number of runs without a price. */
   unpriced: z.int().nonnegative(),
@@ -70,19 +70,19 @@ export const dayText = (atMs: number): string => new Date(atMs).toISOString().sl
  * counts as unpriced, because it may still report a cost.
  */
 function attemptRows({ repository }: TaskJson, attempt: TaskJson['attempts'][number], day: string): readonly CostRow[] {
-  const { worker, agent, costUsd: totalUsd, endedAt, review, noTurn } = attempt;
-  const createRow = (peer: CostRow['peer'], agentName: string | null, usd: number | null): CostRow => ({
+  const { worker, agent, costUsd: totalUsd, endedAt, review, noTurn, runs: workerRuns = 1 } = attempt;
+  const createRow = (peer: CostRow['peer'], agentName: string | null, usd: number | null, runs = 1): CostRow => ({
     day,
     repository,
     peer,
     agent: agentName,
     costUsd: usd,
-    runs: 1,
-    unpriced: usd === null && endedAt !== null ? 1 : 0,
+    runs,
+    unpriced: usd === null && endedAt !== null ? runs : 0,
   });
   const workerUsd = review === undefined ? totalUsd : remainingUsd(totalUsd ?? 0, review.costUsd) || null;
   return [
-    ...(noTurn && !workerUsd ? [] : [createRow(worker, agent, workerUsd)]),
+    ...(noTurn && !workerUsd ? [] : [createRow(worker, agent, workerUsd, workerRuns)]),
     ...(review === undefined ? [] : [createRow(review.peer ?? worker, review.agent, review.costUsd)]),
   ];
 }
@@ -107,6 +107,7 @@ export const allCosts = (
 interface AgentUse extends Pick<CostRow, 'costUsd' | 'runs' | 'unpriced'> {
   /** How long the attempts with an agent took, including their setup and checks. */
   readonly ms: number;
+  readonly tokens: number;
 }
 
 /** Sums what the agents of these tasks have used on `days`, or ever. Returns null if none has run. */
@@ -122,12 +123,14 @@ export function agentUseOf(
         const endMs = attempt.endedAt === null ? nowMs : Date.parse(attempt.endedAt);
         const day = dayText(endMs);
         const rows = days === undefined || (day >= days[0] && day <= days[1]) ? attemptRows(task, attempt, day) : [];
-        return { rows, ms: rows.length === 0 ? 0 : Math.max(0, endMs - Date.parse(attempt.startedAt)) };
+        return { rows, ms: Math.max(0, endMs - Date.parse(attempt.startedAt)), tokens: attempt.tokens ?? 0 };
       }),
-    );
+    )
+    .filter(({ rows }) => rows.length > 0);
   const rows = uses.flatMap((use) => use.rows);
   const [total] = sumRows(rows, () => '');
-  return total === undefined ? null : { ...total, ms: uses.reduce((sum, { ms }) => sum + ms, 0) };
+  const sumOf = (key: 'ms' | 'tokens'): number => uses.reduce((sum, use) => sum + use[key], 0);
+  return total === undefined ? null : { ...total, ms: sumOf('ms'), tokens: sumOf('tokens') };
 }
 
 const discardedRows = ({ repository, discardedCosts = [] }: TaskJson): readonly CostRow[] =>

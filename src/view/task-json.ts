@@ -76,6 +76,10 @@ const attemptJsonSchema = z.object({
   noTurn: z.literal(true).optional(),
   /** Present if the finished work changes only workflows. `peer retry --allow-workflows` publishes it. */
   onlyWorkflows: z.literal(true).optional(),
+  /** How often the agent was started, if more than once. Each repair of failing checks is another run. */
+  runs: z.int().optional(),
+  /** The tokens that the agents' models have read and written. Absent if they do not report that. */
+  tokens: z.int().optional(),
   /** The reviewing agent's share of `costUsd`. `peer` is absent if the review ran on the worker's PC. */
   review: z.object({ agent: z.string(), peer: peerIdSchema.optional(), costUsd: z.number().nonnegative() }).optional(),
   /** The attempt's saved progress. `finished` is true if the agent was done and the checkpoint was ready to publish. */
@@ -180,6 +184,8 @@ export type PartsJson = z.infer<typeof partsJsonSchema>;
 export const taskJsonSchema = z.object({
   id: taskIdSchema,
   key: z.string(),
+  /** Set while commands find this task by its issue: `7`, or `acme/shop#7` if the mesh knows several repositories. */
+  reference: z.string().exactOptional(),
   /** Starts at 1 and increases each time a task with the same `key` is resubmitted. */
   round: z.int(),
   /** The id of the task that this task retries. Null if there is none or it is unknown. */

@@ -166,12 +166,15 @@ export function findIssueAnswer({ current, origin, published }: Work): TaskJson 
   return isOwnIssue && published === null && current.result?.nothingToDo && !current.dismissed ? current : null;
 }
 
-/** Gives a step the head of its work. A later step's push moves the head before any poll reports it. */
+/** Gives a step what its work knows before any poll reports it: a later step's push, and that the mesh is at work. */
 export function withHeadOf(work: Work | null, step: TaskJson): TaskJson {
   const { result } = step;
   const head = work?.head?.commit;
   if (!head || !result?.pullRequest || result.pullRequest.number !== work.pull?.number) return step;
-  return { ...step, result: { ...result, pullRequest: { ...result.pullRequest, head } } };
+  const { merge: _, mergeReason: __, waitsFor: ___, ...withoutWait } = result.pullRequest;
+  const reason = polledReasonOf(result.pullRequest);
+  const isOutdated = !isEnded(work.current) && reason !== null && rowOf(reason).actor === 'you';
+  return { ...step, result: { ...result, pullRequest: { ...(isOutdated ? withoutWait : result.pullRequest), head } } };
 }
 
 const costOf = ({ costUsd }: TaskJson): readonly number[] => (costUsd === null ? [] : [costUsd]);

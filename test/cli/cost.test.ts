@@ -7,6 +7,7 @@ import { createVerdict } from '../../src/project/judge/verdict.ts';
 import type { PeerId } from '../../src/protocol/values/ids.ts';
 import type { CostRow } from '../../src/view/costs.ts';
 import { reportOn } from '../../src/view/report/report.ts';
+import type { Attempt } from '../../src/view/task/attempts.ts';
 import { piecesOfWork } from '../../src/view/work.ts';
 import { FakeService } from '../peer/control/fake-service.ts';
 import { finishedWith } from '../view/results.ts';
@@ -161,4 +162,18 @@ it('`peer cost` counts outcomes, and their cost, from the first day for which it
   expect(world.stdout.pop()).toMatch(/^acme\/shop +1 +0 +2 +\$1\.00$.*no data on pull requests before 2026-03-03/ms);
   await world.run(['cost', '--month', '2026-04', '--json']);
   expect(JSON.parse(world.stdout.pop() ?? '')).toMatchObject({ outcomes: [], outcomesFrom: '2026-03-03' });
+});
+
+it('ranks a subscriber’s issue and a billed one by their tokens, and counts each run of an attempt', () => {
+  const taskOf = (issue: number, use: Partial<Attempt>) => {
+    const task = finishedWith(createVerdict('passed'), { issue, title: `Issue ${issue}` });
+    const times = { startedAt: '2026-03-04T10:00:00.000Z', endedAt: '2026-03-04T10:05:00.000Z' };
+    return { ...task, attempts: task.attempts.map((one) => ({ ...one, ...times, ...use })) };
+  };
+  const billed = taskOf(1, { costUsd: 0.04, tokens: 9_000 });
+  const list = (use: Partial<Attempt>) => describeMostUsed([billed, taskOf(2, use)], ['2026-03-04', '2026-03-04'], 0);
+  expect(list({ costUsd: null, tokens: 24_000_000, runs: 3 })).toMatch(
+    /^USED MOST +COST +TOKENS +RUNS .*\n\S+#2 +- +24M +3 .*\n\S+#1 +\$0\.04 +9K +1 /,
+  );
+  expect(list({ costUsd: 0.01, tokens: 50_000 })).toMatch(/^USED MOST +COST +RUNS .*\n\S+#1 /);
 });

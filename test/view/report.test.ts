@@ -5,6 +5,7 @@ import type { Context } from '../../src/cli/context.ts';
 import { createTextPrinter } from '../../src/cli/follow/follow-printers.ts';
 import { describeGroups } from '../../src/cli/output/describe-groups.ts';
 import { describeTask } from '../../src/cli/output/describe-task.ts';
+import { describeTasks } from '../../src/cli/output/describe-tasks.ts';
 import { initialState, reduceScreen } from '../../src/cli/screen/model.ts';
 import { plainText } from '../../src/cli/screen/terminal/text.ts';
 import { renderScreen } from '../../src/cli/screen/view.ts';
@@ -95,7 +96,7 @@ describe('a morning of 15 results', () => {
 test.each<[Partial<PullJson>, Partial<TaskJson> | null, string]>([
   [{ placeInLine: 1 }, { state: 'assigned' }, 'merging'],
   [{ placeInLine: 1 }, failed, 'person'],
-  [{ placeInLine: 1, unknownSince: at(2) }, null, 'review'],
+  [{ placeInLine: 1, unknownSince: at(2) }, null, 'waiting'],
   [{ placeInLine: 1 }, pushed(2, true), 'merging'],
   [{ placeInLine: 1, checks: 'failed' }, null, 'merging'],
   [{ merge: 'turn' }, null, 'merging'],
@@ -214,3 +215,54 @@ test('a failover between two PCs needs nobody, and is in the history', () => {
       'attempt 2',
     ]);
 });
+
+test.each<Partial<TaskJson>>([failed, { ...failed, question: 'Which?' }, pushed(1, false), pushed(1, true)])(
+  'every hint names the issue if that finds the task: %o',
+  (end) => {
+    const task = step('Fix it', 1, { ...end, reference: '1' });
+    const texts = [
+      describeTask(task, nameOf, null, [task]),
+      describeGroups([task], nameOf, nowMs, 100),
+      newsOf(workOf(task))?.detail,
+    ].join('\n');
+    expect(texts).toMatch(/`peer \w+ 1[ `]/);
+    expect(texts).not.toMatch(/`peer \w+ [0-9a-f]{8}/);
+  },
+);
+
+test('nothing waits for you while the mesh resolves a conflict that the last poll has reported', () => {
+  const opened = step('Fix it', 1, pushed(1, true, { merge: 'conflict', mergeReason: 'conflict' }));
+  const repair = followUp(`conflict:${commit(1)}`, 2, { state: 'assigned' });
+  const show = (...tasks: TaskJson[]) =>
+    describeTask(opened, nameOf, null, tasks) + describeTasks(tasks, nameOf, nowMs);
+  expect(show(opened)).toContain('waits for you');
+  expect(show(opened, repair)).toContain('resolving a conflict');
+  expect(show(opened, repair)).not.toContain('waits for you');
+});
+
+test('`peer tasks` counts the rechecks and conflict repairs that are over, and lists those that run or have failed', () => {
+  const history = [
+    step('Fix it', 1, pushed(1, true)),
+    followUp(`recheck:${commit(1)}-a`, 2, pushed(1, true)),
+    followUp(`conflict:${commit(1)}`, 3, pushed(2, true)),
+  ];
+  const list = (...tasks: TaskJson[]) => describeTasks(tasks, nameOf, nowMs);
+  expect(list(...history)).not.toMatch(/recheck 2|conflict 3/);
+  expect(list(...history)).toContain('2 rechecks and conflict repairs are not shown.');
+  for (const end of [failed, {}])
+    expect(list(...history, followUp(`conflict:${commit(2)}`, 4, end))).toContain('conflict 4');
+  // Somebody else's pull request may have had nothing else.
+  expect(list(...history.slice(1, 2))).toContain('recheck 2');
+});
+
+test.each([false, true])(
+  'a task that waits for a GPU says what to do if `allowDevices` is set (watch: %s)',
+  (isByWatch) => {
+    const why = { code: 'requires' as const, missing: ['gpu'], ...(isByWatch && { isByWatch }) };
+    const declined = [{ why, until: null, count: 1, names: ['desktop'] }];
+    const task = step('Fix it', 1, { requires: ['gpu'], waiting: { type: 'declined', declined } });
+    expect(describeTask(task, nameOf)).toMatch(
+      /If `allowDevices` is set already, `peer doctor`.* Otherwise, start a peer/,
+    );
+  },
+);

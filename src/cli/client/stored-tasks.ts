@@ -60,6 +60,7 @@ export function addOwnTasks(client: PeerService, stored: View, self: PeerId): vo
     return Object.assign(meshView(), {
       tasks: () => [...mesh.tasks(), ...added].sort((a, b) => a.task.body.createdAt - b.task.body.createdAt),
       task: (id) => mesh.task(id) ?? added.find(({ task }) => task.id === id) ?? null,
+      repositories: () => [...mesh.repositories(), ...stored.repositories()],
       needsCheckpoints: (id) => (mesh.task(id) === null ? stored : mesh).needsCheckpoints(id),
     } satisfies Partial<View>);
   };

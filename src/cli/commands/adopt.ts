@@ -4,7 +4,7 @@ import { type CliError, failedError, usageError } from '../../base/exit.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { stallText } from '../../view/text/cause-text.ts';
-import { taskName } from '../../view/text/task-name.ts';
+import { referenceOf, taskName } from '../../view/text/task-name.ts';
 import { hasLostMajority, isEnded } from '../../view/text/task-text.ts';
 import { type Context, clientOf } from '../context.ts';
 import { applyRepoOption, repoOption } from '../forge/repo-option.ts';
@@ -44,7 +44,7 @@ export function addAdoptCommand(program: Command, context: Context): void {
       switch (reply.type) {
         case 'adopted': {
           const { id, title, cancelPending } = task;
-          const text = `adopted ${taskName(task)}${cancelPending ? ' and withdrew its pending cancellation' : ''}: see \`peer task ${shortId}\``;
+          const text = `adopted ${taskName(task)}${cancelPending ? ' and withdrew its pending cancellation' : ''}: see \`peer task ${referenceOf(task)}\``;
           return print<'adopt'>(context, flags.json, { id, title, result: 'adopted', givenUp: reply.givenUp }, text);
         }
         case 'refused':

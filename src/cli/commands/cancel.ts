@@ -3,7 +3,7 @@ import { type CliError, type ExitCode, ExitCodes, failedError } from '../../base
 import type { ControlClient } from '../../peer/control/client.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { taskName } from '../../view/text/task-name.ts';
+import { referenceOf, taskName } from '../../view/text/task-name.ts';
 import { isEnded, stoppedWorkText } from '../../view/text/task-text.ts';
 import { connectToMesh, type MeshConnection } from '../connection.ts';
 import type { Context } from '../context.ts';
@@ -142,14 +142,14 @@ const unclaimedCancelText =
 
 function explainPendingCancel(task: TaskJson, { isTemporaryClient }: MeshConnection): string {
   const takeover = task.waiting?.type === 'unreachable' ? task.waiting.takeover : undefined;
-  const shortId = shortTaskId(task.id);
+  const name = referenceOf(task);
   const state = `${taskName(task)} is not cancelled yet, because most of the PCs that store it are unreachable.`;
   if (isTemporaryClient) return `${state} Run \`peer start\` on this PC, and cancel the task again.`;
   const isClaimed = task.waiting?.type === 'declined' && task.waiting.declined[0]?.why.code === 'claimed';
   const next =
     isClaimed || (takeover !== undefined && takeover !== 'no-claims')
       ? 'It cancels the task by itself within two minutes, if it can reach the git server.'
-      : `It cancels the task when those PCs are back. To cancel it without them, run \`peer adopt ${shortId}\` and then \`peer cancel ${shortId}\`.`;
+      : `It cancels the task when those PCs are back. To cancel it without them, run \`peer adopt ${name}\` and then \`peer cancel ${name}\`.`;
   return `${state} The peer on this PC keeps the request, also across a restart. ${next} For now, ${unclaimedCancelText}`;
 }
 
@@ -158,17 +158,19 @@ function explainPendingCancel(task: TaskJson, { isTemporaryClient }: MeshConnect
  * user probably meant.
  */
 async function alreadyEndedError(client: ControlClient, task: TaskJson): Promise<CliError> {
-  const { id, status, retriedAs } = task;
-  const shortId = shortTaskId(id);
+  const { status, retriedAs } = task;
+  const name = referenceOf(task);
   const retryTask = retriedAs === null ? null : await client.task(retriedAs);
   const errorWithHint = (hint: string): CliError => failedError(`${taskName(task)} has already ended. ${hint}`);
   if (retryTask !== null && !isEnded(retryTask)) {
     const retryId = shortTaskId(retryTask.id);
-    return errorWithHint(`The work continues as task ${retryId}. To cancel that task, run \`peer cancel ${retryId}\`.`);
+    return errorWithHint(
+      `The work continues as task ${retryId}. To cancel that task, run \`peer cancel ${referenceOf(retryTask)}\`.`,
+    );
   }
   if (status === 'failed' || status === 'needs-answer') {
-    const dismissHint = `To remove it from "Needs you", run \`peer dismiss ${shortId}\`.`;
-    return errorWithHint(`${dismissHint} To try again, run \`peer retry ${shortId}\`.`);
+    const dismissHint = `To remove it from "Needs you", run \`peer dismiss ${name}\`.`;
+    return errorWithHint(`${dismissHint} To try again, run \`peer retry ${name}\`.`);
   }
-  return errorWithHint(`For details, run \`peer task ${shortId}\`.`);
+  return errorWithHint(`For details, run \`peer task ${name}\`.`);
 }

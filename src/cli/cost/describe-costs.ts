@@ -53,22 +53,26 @@ export function describeMostUsed(
   nowMs: number,
   columns: number | null = null,
 ): string | null {
-  const rows = piecesOfWork(tasks)
-    .flatMap(({ origin, steps }) => {
-      const use = agentUseOf(steps, nowMs, days);
-      return use === null ? [] : { ...use, origin };
-    })
-    .toSorted((a, b) => (b.costUsd ?? 0) - (a.costUsd ?? 0) || b.ms - a.ms)
+  const uses = piecesOfWork(tasks).flatMap(({ origin, steps }) => {
+    const use = agentUseOf(steps, nowMs, days);
+    return use === null ? [] : { ...use, origin };
+  });
+  // A subscription has no price. Tokens compare it with billed work.
+  const isByTokens = uses.some(({ tokens, costUsd, unpriced }) => tokens > 0 && (costUsd === null || unpriced > 0));
+  const rows = uses
+    .toSorted((a, b) => (isByTokens && b.tokens - a.tokens) || (b.costUsd ?? 0) - (a.costUsd ?? 0) || b.ms - a.ms)
     .slice(0, maxListedWork)
-    .map(({ origin, costUsd, runs, ms }) => [
+    .map(({ origin, costUsd, tokens, runs, ms }) => [
       workSubjectOf(origin),
       costText(costUsd),
+      ...(isByTokens ? [tokens === 0 ? '-' : tokens.toLocaleString('en-US', { notation: 'compact' })] : []),
       `${runs}`,
       formatElapsed(ms),
       workTitleOf(origin),
     ]);
   const options = { terminalWidth: columns, sparseColumn: 'COST' };
-  return rows.length === 0 ? null : formatTable(['USED MOST', 'COST', 'RUNS', 'TIME', 'TITLE'], rows, options);
+  const headings = ['USED MOST', 'COST', ...(isByTokens ? ['TOKENS'] : []), 'RUNS', 'TIME', 'TITLE'];
+  return rows.length === 0 ? null : formatTable(headings, rows, options);
 }
 
 /** The label for a run whose agent is unknown. A PC reports which agent it used only when the run ends. */

@@ -1,6 +1,7 @@
 import { pluralize } from '../../base/console-text.ts';
 import { remainingUsd } from '../../protocol/values/money.ts';
 import { type CostRow, type Costs, type OutcomeRow, sumRows } from '../../view/costs.ts';
+import { isOnForge } from '../../view/text/task-name.ts';
 import { costText } from '../../view/text/task-text.ts';
 import { formatTable, joinSections, wrapLines } from '../output/table.ts';
 import { unknownAgentLabel } from './describe-costs.ts';
@@ -86,9 +87,6 @@ const asOthers = <Row extends { readonly repository: string }>(row: Row): Row =>
   ...row,
   repository: `${row.repository}, by others`,
 });
-
-/** Work in a local folder or on a plain git server ends in a branch, and never in a pull request. */
-const isOnForge = (repository: string): boolean => /^[\w.-]+\/[\w.-]+$/.test(repository);
 
 function sumCounts(rows: readonly Counts[]): Counts {
   const sumOf = (state: keyof Counts): number => rows.reduce((sum, row) => sum + row[state], 0);

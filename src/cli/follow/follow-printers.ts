@@ -10,6 +10,7 @@ import { passText } from '../../view/text/checks/check-text.ts';
 import { extraUsageNotice } from '../../view/text/extra-usage-text.ts';
 import { usedModelText } from '../../view/text/models/model-text.ts';
 import { explainWait } from '../../view/text/placement/wait-reason.ts';
+import { referenceOf } from '../../view/text/task-name.ts';
 import {
   answerHint,
   failureText,
@@ -168,7 +169,7 @@ type HistoryEntry = TaskJson['history'][number];
 const isCurrentStall = (entry: HistoryEntry, { history, waiting }: TaskJson): boolean =>
   waiting !== null && entry.event === 'stalled' && entry === history.at(-1);
 
-const truncateWithHint = (text: string, { id }: TaskJson): string =>
+const truncateWithHint = (text: string, task: TaskJson): string =>
   text.length <= maxTextLength
     ? text
-    : `${clip(text, maxTextLength)} (for the full text, run \`peer task ${shortTaskId(id)}\`)`;
+    : `${clip(text, maxTextLength)} (for the full text, run \`peer task ${referenceOf(task)}\`)`;

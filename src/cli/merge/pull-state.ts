@@ -1,6 +1,6 @@
 /** A person waits for these reads, so each request starts as soon as its inputs are known. All throw ForgeError. */
 
-import { failedError } from '../../base/exit.ts';
+import { CliError, ExitCodes } from '../../base/exit.ts';
 import { MeshComments } from '../../forge/comments.ts';
 import { nullIfFailed, nullIfInaccessible } from '../../forge/errors.ts';
 import { listUnlessGone } from '../../forge/pulls/gone-issue.ts';
@@ -68,14 +68,23 @@ export interface PullSource {
   readonly watch: WatchJson;
 }
 
-/** @throws CliError if the pull request has ended. */
+export class EndedPullError extends CliError {
+  readonly state: 'merged' | 'closed';
+
+  constructor(state: 'merged' | 'closed') {
+    super(ExitCodes.failed, `it is ${state}`);
+    this.state = state;
+  }
+}
+
+/** @throws EndedPullError */
 export async function readPullState(source: PullSource, work: Work, number: number): Promise<PullState> {
   const { reviews, tracker, name } = source.forge;
   const issueNumber = parseIssueKey(work.origin.key)?.number;
   const places = [number, issueNumber ?? [], work.origin.part?.parent ?? []].flat();
   const readPull = async () => {
     const listed = await reviews.fetchPull(number);
-    if (listed.state !== 'open') throw failedError(`it is ${listed.state}`);
+    if (listed.state !== 'open') throw new EndedPullError(listed.state);
     const [{ discussion, ...words }, { pull, ci, ...commits }, askedReviewers] = await Promise.all([
       readWords(source, work, listed),
       readCommits(source, listed),

@@ -10,12 +10,13 @@ import type { ControlClient } from '../../peer/control/client.ts';
 import type { WatchJson } from '../../peer/control/schemas/watch.ts';
 import type { LineageJson, WorkJson } from '../../peer/control/schemas/work.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
-import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { describeMergeByHand } from '../../view/text/merge/by-hand.ts';
+import { referenceOf } from '../../view/text/task-name.ts';
 import { findOpeningStep, type Work } from '../../view/work.ts';
 import type { Context } from '../context.ts';
 import { findWatch } from '../forge/is-watched.ts';
 import { Approver } from './approver.ts';
+import { EndedPullError } from './pull-state.ts';
 
 /** About 25,000 lines. */
 export const maxReviewedDiffBytes = 1024 ** 2;
@@ -36,7 +37,7 @@ export interface FoundWork {
 }
 
 export const formatDiffHint = ({ published, origin }: Work): string =>
-  `To read the change, run \`peer diff ${shortTaskId((published ?? origin).id)}\``;
+  `To read the change, run \`peer diff ${referenceOf(published ?? origin)}\``;
 
 /** The async methods throw CliError with the cause of a refusal, and ForgeError. */
 export class ReviewSession implements AsyncDisposable {
@@ -58,7 +59,7 @@ export class ReviewSession implements AsyncDisposable {
     if (published === null) throw failedError('it has no result yet');
     const byHand = `${describeMergeByHand(published)}. ${formatDiffHint(work)}`;
     if (pull === null) throw failedError(`it has no pull request. To merge it, ${byHand}`);
-    if (pull.state !== 'open') throw failedError(`it is ${pull.state}`);
+    if (pull.state !== 'open') throw new EndedPullError(pull.state);
     const watch = findWatch(origin.repository, watches);
     if (watch === undefined)
       throw failedError(

@@ -21,6 +21,7 @@ import { splitCommit } from '../option-parsers.ts';
 import type { JsonOutput } from '../output/json-output.ts';
 import { withProgress } from '../output/progress.ts';
 import { type Answer, showAndAsk } from './dialogue.ts';
+import { EndedPullError } from './pull-state.ts';
 import { Review } from './review.ts';
 import { formatDiffHint, ReviewSession } from './session.ts';
 import { describeNextStep } from './summary.ts';
@@ -33,8 +34,14 @@ interface WalkOptions {
   readonly json: boolean;
 }
 
-const outcomeTexts = { approved: 'approved', changed: 'sent back', skipped: 'skipped', refused: 'refused' } as const;
-type Outcome = Answer | 'refused';
+const outcomeTexts = {
+  approved: 'approved',
+  changed: 'sent back',
+  skipped: 'skipped',
+  merged: 'already merged',
+  refused: 'refused',
+} as const;
+type Outcome = Answer | 'merged' | 'refused';
 
 export async function reviewResults(context: Context, client: ControlClient, options: WalkOptions): Promise<void> {
   const ids = options.ids.length > 0 ? options.ids : await listResultsToReview(context, client, options.repository);
@@ -122,15 +129,16 @@ async function reviewOrRefuse(
   const { reference, commit } = splitCommit(id);
   let work: Work | undefined;
   let review: Review | undefined;
-  const report = (reason: string | null, nextStep = ''): void => {
+  const report = (result: JsonOutput['merge']['result'], reason: string | null = null, nextStep = ''): Outcome => {
     const url = work?.pull?.url ?? null;
     const facts = { reference: id, id: work?.id ?? null, url, commit: review?.commit ?? null, reason };
     const name = work?.pull ? `PR #${work.pull.number}` : reference;
-    if (json)
-      context.out(JSON.stringify({ ...facts, result: reason ? 'refused' : 'approved' } satisfies JsonOutput['merge']));
+    if (json) context.out(JSON.stringify({ ...facts, result } satisfies JsonOutput['merge']));
+    else if (result === 'merged') context.out(`${name} is already merged.`);
     else if (reason === null && review !== undefined)
       context.out(`Approved ${name} at ${review.commit.slice(0, 7)}. ${nextStep}`);
     else context.err(sanitizeLine(`peer: ${name} is not approved: ${reason}.${url ? ` See ${url}` : ''}`));
+    return result;
   };
   try {
     const found = await findWork(session, reference, repository);
@@ -144,12 +152,12 @@ async function reviewOrRefuse(
       const outcome = await showAndAsk(context, review, position, found.nameOf);
       if (outcome !== 'approved') return outcome;
     } else await review.approveUnseen();
-    report(null, describeNextStep(await review.state));
-    return 'approved';
+    return report('approved', null, describeNextStep(await review.state));
   } catch (error) {
+    const isAsNamed = commit === null || work?.head?.commit?.startsWith(commit);
+    if (error instanceof EndedPullError && error.state === 'merged' && isAsNamed) return report('merged');
     const { exitCode, message } = toExitReport(error, 'merge');
     if (exitCode === ExitCodes.noPeer) throw error;
-    report(message ?? messageOf(error));
-    return 'refused';
+    return report('refused', message ?? messageOf(error));
   }
 }

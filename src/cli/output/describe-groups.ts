@@ -74,7 +74,7 @@ export function describeGroups(
   const blockedTasks = visibleWork.filter(isBlocked).map(({ work }) => work.current);
   const footnotes = terminalWidth === null ? [] : taskFootnotes(blockedTasks);
   const truncationHint = groups.some((group, index) => group.rows.length > (rowsPerGroup[index] ?? 0))
-    ? [`To list all ${tasks.length} tasks, run \`peer tasks\`.`]
+    ? ['To list the other tasks, run `peer tasks`.']
     : [];
   return joinSections(groups.some(({ name }) => name === 'person') ? [] : alertsOnlySection, ...sections, [
     ...footnotes,

@@ -21,6 +21,7 @@ import { toLowerLabel } from '../../view/text/merge/merge-text.ts';
 import { bidText, rankOf, specialtyLabel, specialtyText } from '../../view/text/placement/auction-text.ts';
 import { priorityText } from '../../view/text/placement/queue-text.ts';
 import { rowLabel } from '../../view/text/status-label.ts';
+import { referenceOf } from '../../view/text/task-name.ts';
 import {
   costText,
   displayHistory,
@@ -194,11 +195,11 @@ const formatExactTaskTime = (task: TaskJson, at: string): string =>
 
 /** Returns a row that tells the user how to view or check out the task's saved work. */
 function savedWorkRow(task: TaskJson): DetailRow {
-  const { id, status, attempts, keptWork } = task;
+  const { status, attempts, keptWork } = task;
   const hasSavedChanges = keptWork !== null && task.plan === undefined && unchangedText(task) === null;
   const isWorkingWithCheckpoint = status === 'working' && attempts.some(({ checkpoints }) => checkpoints.length > 0);
-  const shortId = shortTaskId(id);
-  const hint = `To see the changes, run \`peer diff ${shortId}\`. To get them into your clone, run \`peer checkout ${shortId}\`.`;
+  const name = referenceOf(task);
+  const hint = `To see the changes, run \`peer diff ${name}\`. To get them into your clone, run \`peer checkout ${name}\`.`;
   return ['work', isWorkingWithCheckpoint || hasSavedChanges || status === 'in-review' ? hint : null];
 }
 
@@ -208,8 +209,7 @@ function logsRow(task: TaskJson): DetailRow {
   const hints = (numbers.length > 1 ? numbers : [])
     .filter((number) => ordinalOf(task, number) !== number)
     .map(
-      (number) =>
-        `For attempt ${ordinalOf(task, number)}, run \`peer logs ${shortTaskId(task.id)} --attempt ${number}\`.`,
+      (number) => `For attempt ${ordinalOf(task, number)}, run \`peer logs ${referenceOf(task)} --attempt ${number}\`.`,
     );
   return [
     'logs',

@@ -1,5 +1,6 @@
-import { formatElapsed, sanitizeLine } from '../../base/console-text.ts';
+import { formatElapsed, pluralize, sanitizeLine } from '../../base/console-text.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
+import { parsePullKey } from '../../protocol/values/task-key.ts';
 import { countAttempts } from '../../view/task/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { priorityText } from '../../view/text/placement/queue-text.ts';
@@ -7,6 +8,7 @@ import { adviseOnWait, describeRefusal, explainWait, formatWaitReason } from '..
 import {
   answerHint,
   hasNewerCommits,
+  isEnded,
   nextRoundText,
   type PeerNameLookup,
   pullStateText,
@@ -16,7 +18,7 @@ import {
   unverifiedWord,
 } from '../../view/text/task-text.ts';
 import { createTitleFormatter } from '../../view/text/titles.ts';
-import { piecesOfWork, withHeadOf } from '../../view/work.ts';
+import { piecesOfWork, type Work, withHeadOf } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /** Formats the output of `peer tasks`. Pure. */
@@ -30,9 +32,12 @@ export function describeTasks(
   const titleOf = createTitleFormatter(tasks);
   const hasTriggers = tasks.some(({ trigger }) => trigger !== null);
   const workByStep = new Map(piecesOfWork(tasks).flatMap((work) => work.steps.map(({ id }) => [id, work])));
-  const rows = tasks.map((task) => [
+  const listed = tasks
+    .filter((task) => !isRoutineStep(task, workByStep.get(task.id)))
+    .map((task) => withHeadOf(workByStep.get(task.id) ?? null, task));
+  const rows = listed.map((task) => [
     shortTaskId(task.id),
-    formatStateCell(withHeadOf(workByStep.get(task.id) ?? null, task)),
+    formatStateCell(task),
     nameOf(task.state === 'open' ? null : task.worker),
     String(countAttempts(task)),
     formatElapsed(nowMs - Date.parse(task.createdAt)),
@@ -57,7 +62,21 @@ export function describeTasks(
     optionalColumns,
     ownLineColumn: 'RESULT',
   });
-  return wrapLines(joinSections([table], taskFootnotes(tasks)), terminalWidth);
+  const omitted = pluralize(
+    tasks.length - listed.length,
+    'recheck or conflict repair is',
+    'rechecks and conflict repairs are',
+  );
+  const omission =
+    listed.length < tasks.length ? [`${omitted} not shown. \`peer task TASK\` lists all steps of a task.`] : [];
+  return wrapLines(joinSections([table], [...taskFootnotes(tasks), ...omission]), terminalWidth);
+}
+
+/** Each merge brings a recheck or a conflict repair for the other pull requests. Once over, they only crowd the list. */
+function isRoutineStep(task: TaskJson, work: Work | undefined): boolean {
+  const kind = parsePullKey(task.key)?.event.kind;
+  if ((kind !== 'recheck' && kind !== 'conflict') || !isEnded(task)) return false;
+  return work?.origin.id !== task.id && !work?.failures.some(({ id }) => id === task.id);
 }
 
 /**
@@ -90,10 +109,7 @@ export const taskFootnotes = (tasks: readonly TaskJson[]): readonly string[] => 
   ...tasks.flatMap((task) =>
     task.question === null
       ? []
-      : [
-          `${shortIdOf(task)} asks: ${sanitizeLine(splitQuestion(task.question).questionText)}`,
-          `  ${answerHint(task)}`,
-        ],
+      : [`${labelOf(task)} asks: ${sanitizeLine(splitQuestion(task.question).questionText)}`, `  ${answerHint(task)}`],
   ),
   ...waitReasonLines(tasks),
 ];
@@ -107,12 +123,12 @@ function waitReasonLines(tasks: readonly TaskJson[]): readonly string[] {
   return [...tasksByReason].map(([reason, waitingTasks]) => {
     const [first] = waitingTasks;
     if (first !== undefined && waitingTasks.length === 1)
-      return `${shortIdOf(first)} ${statusWord(first)}: ${explainWait(first)}`;
+      return `${labelOf(first)} ${statusWord(first)}: ${explainWait(first)}`;
     const ids =
-      waitingTasks.length <= maxListedIds ? waitingTasks.map(shortIdOf).join(', ') : `${waitingTasks.length} tasks`;
+      waitingTasks.length <= maxListedIds ? waitingTasks.map(labelOf).join(', ') : `${waitingTasks.length} tasks`;
     const advice = first === undefined ? null : adviseOnWait(first, 'TASK');
     return `${ids} ${reason}${advice === null ? '' : `. ${advice}`}`;
   });
 }
 
-const shortIdOf = ({ id }: TaskJson): string => shortTaskId(id);
+const labelOf = ({ id, reference }: TaskJson): string => reference?.replace(/^\d+$/, '#$&') ?? shortTaskId(id);

@@ -7,7 +7,7 @@ import { taskSubjectOf } from '../../view/task/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { specialtyText } from '../../view/text/placement/auction-text.ts';
 import { explainWait } from '../../view/text/placement/wait-reason.ts';
-import { sanitizeTitle, taskName } from '../../view/text/task-name.ts';
+import { referenceOf, sanitizeTitle, taskName } from '../../view/text/task-name.ts';
 import { resultText } from '../../view/text/task-text.ts';
 import type { Context } from '../context.ts';
 import type { JsonOutput } from './json-output.ts';
@@ -74,7 +74,9 @@ function printActiveTask(
   if (json !== true && follow !== true) {
     // Only the id goes to stdout, for scripts. Every command accepts the short id.
     context.out(shortId);
-    context.err(`${actionText}: ${taskLabel(task)}${specialtyLine}\nTo see its state, run \`peer task ${shortId}\`.`);
+    context.err(
+      `${actionText}: ${taskLabel(task)}${specialtyLine}\nTo see its state, run \`peer task ${referenceOf(task)}\`.`,
+    );
     const waitReason = explainWait(task);
     if (waitReason !== null) context.err(`note: the task is waiting: ${waitReason}`);
   }

@@ -1,8 +1,8 @@
 import { showControls } from '../../base/console-text.ts';
 import { secrets } from '../../base/secrets/secrets.ts';
 import type { Diff } from '../../daemon/work/diff.ts';
-import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { referenceOf } from '../../view/text/task-name.ts';
 import { toExitReport } from '../errors.ts';
 import type { ScreenInput } from './model.ts';
 
@@ -37,7 +37,7 @@ export class DiffFeed {
       ({ ageText, text }) => {
         const lines = showControls(secrets.redact(text || 'no file has changed')).split('\n');
         const truncationHint =
-          lines.length > maxLines ? [`… to see the rest, run \`peer diff ${shortTaskId(task.id)}\``] : [];
+          lines.length > maxLines ? [`… to see the rest, run \`peer diff ${referenceOf(task)}\``] : [];
         dispatchLines([ageText, ...lines.slice(0, maxLines), ...truncationHint]);
       },
       (error: unknown) => dispatchLines([toExitReport(error, 'diff').message ?? '']),

@@ -21,7 +21,7 @@ import { locateHome } from '../../peer/home/home.ts';
 import { defaultPeerName, readSavedName } from '../../peer/home/name.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { taskName } from '../../view/text/task-name.ts';
+import { referenceOf, taskName } from '../../view/text/task-name.ts';
 import { isEnded } from '../../view/text/task-text.ts';
 import type { MeshConnection } from '../connection.ts';
 import type { Context } from '../context.ts';
@@ -87,11 +87,11 @@ export async function checkout(
   print<'checkout'>(context, flags.json, jsonOutput, lines.join('\n'));
   if (checkoutResult?.switchError != null) {
     // `git switch` would overwrite an ignored file, which `git stash` does not save.
-    const hint = `Commit that work or move it away, and then run \`peer checkout ${shortTaskId(task.id)}${flags.take ? ' --take' : ''}\` again.`;
+    const hint = `Commit that work or move it away, and then run \`peer checkout ${referenceOf(task)}${flags.take ? ' --take' : ''}\` again.`;
     throw failedError(`did not switch branches, because ${sanitizeLine(checkoutResult.switchError)}. ${hint}`);
   }
   if (takeOverResult === 'unanswered') {
-    const hint = `Try again, or cancel the task with \`peer cancel ${shortTaskId(task.id)}\`.`;
+    const hint = `Try again, or cancel the task with \`peer cancel ${referenceOf(task)}\`.`;
     throw failedError(`could not take over the task, because the PCs that store it are offline. ${hint}`);
   }
 }
@@ -111,7 +111,6 @@ function createTakeOverRequester(context: Context, { client, isTemporaryClient }
 }
 
 function formatTakeOverResult(task: TaskJson, takeOverResult: TakeOverReply['type'] | null): readonly string[] {
-  const shortId = shortTaskId(task.id);
   if (takeOverResult === 'taken')
     return [
       'the task is yours: the mesh stopped working on it. To hand the work back, run `peer submit --here --prompt …`.',
@@ -119,7 +118,7 @@ function formatTakeOverResult(task: TaskJson, takeOverResult: TakeOverReply['typ
   if (takeOverResult === 'finished') return ['the agent had finished, so its work is published as usual'];
   return takeOverResult === null && !isEnded(task)
     ? [
-        `the mesh is still working on this task, and will replace these changes. Before you commit, stop the agent with \`peer checkout ${shortId} --take\`.`,
+        `the mesh is still working on this task, and will replace these changes. Before you commit, stop the agent with \`peer checkout ${referenceOf(task)} --take\`.`,
       ]
     : [];
 }

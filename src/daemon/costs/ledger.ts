@@ -56,7 +56,15 @@ export const emptyLedger: Ledger = { rows: [], added: {}, seenAt: 0, gaps: [] };
 
 export type LedgerView = Pick<
   View,
-  'tasks' | 'rounds' | 'peers' | 'watches' | 'unfitPcs' | 'absentPcsOffering' | 'tombstones' | 'forgottenUntil'
+  | 'tasks'
+  | 'rounds'
+  | 'peers'
+  | 'watches'
+  | 'unfitPcs'
+  | 'absentPcsOffering'
+  | 'repositories'
+  | 'tombstones'
+  | 'forgottenUntil'
 >;
 
 /** Adds the tasks that have ended since the last update. */

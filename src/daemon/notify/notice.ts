@@ -15,6 +15,7 @@ import { findEndedPart } from '../../view/text/parts-text.ts';
 import { needsPermission, permissionHint } from '../../view/text/permission-text.ts';
 import { adviseOnSpecialties } from '../../view/text/placement/specialty-hint.ts';
 import { formatWaitReason } from '../../view/text/placement/wait-reason.ts';
+import { referenceOf } from '../../view/text/task-name.ts';
 import {
   awaitsOtherPc,
   findIssueAnswer,
@@ -121,7 +122,7 @@ function newsOfFailedTask(work: Work): News {
     return { ...about(work, current), event: 'failed', title, detail: permissionHint(current) };
   }
   return {
-    ...failureNews(work, 'A task has failed', `For details, run \`peer task ${shortTaskId(current.id)}\`.`),
+    ...failureNews(work, 'A task has failed', `For details, run \`peer task ${referenceOf(current)}\`.`),
     ...(endTypeOf(current) === 'model-changed' && { mayPass: true }),
   };
 }
@@ -174,7 +175,7 @@ function newsOfEnd(work: Work): News | null {
   if (current.afterParts && current.result?.nothingToDo)
     return { ...news, event: 'finished', title: 'All parts are done', detail: 'nothing is left to do' };
   if (findIssueAnswer(work) !== null) {
-    const detail = `the issue stays open. To read the answer, run \`peer task ${shortTaskId(current.id)}\`.`;
+    const detail = `the issue stays open. To read the answer, run \`peer task ${referenceOf(current)}\`.`;
     return { ...news, event: 'finished', title: 'An agent has answered without a change', detail };
   }
   // The parent issue gets the notifications about its parts.
@@ -185,11 +186,11 @@ function newsOfEnd(work: Work): News | null {
   return { ...news, event: status, title: `A pull request was ${status}` };
 }
 
-function formatAnswerHint({ id, plan }: TaskJson): string {
-  const shortId = shortTaskId(id);
-  return plan === undefined
-    ? `To answer, run \`peer answer ${shortId} TEXT\`.`
-    : `Read the plan with \`peer task ${shortId}\`. Approve it with \`peer answer ${shortId} --approve\`, or request changes with \`peer answer ${shortId} TEXT\`.`;
+function formatAnswerHint(task: TaskJson): string {
+  const name = referenceOf(task);
+  return task.plan === undefined
+    ? `To answer, run \`peer answer ${name} TEXT\`.`
+    : `Read the plan with \`peer task ${name}\`. Approve it with \`peer answer ${name} --approve\`, or request changes with \`peer answer ${name} TEXT\`.`;
 }
 
 /** If even the first group of declining PCs lacks a specialty, no PC offers all that the task requires. */

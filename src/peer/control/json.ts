@@ -24,7 +24,7 @@ import { causeText, historyEventText, stallText, toIsoTime } from '../../view/te
 import type { Stall, TaskView, UnfitView } from '../core/step/io.ts';
 import { findRoundLinks, noRoundLinks, type RoundLinks } from '../core/tasks/rounds.ts';
 import type { View } from '../core/view.ts';
-import type { FoundTask } from './lookup.ts';
+import { createReferenceAdder, type FoundTask } from './lookup.ts';
 import { partsFieldsOf, type Watches } from './tasks/parts.ts';
 import { doneResultJson, prunedResultJson } from './tasks/result-json.ts';
 import { refreshStall } from './tasks/stall.ts';
@@ -161,10 +161,11 @@ export function tasksJson(view: TaskSurroundings & Pick<View, 'tasks'>): TaskJso
     .map((task) =>
       taskJson({ ...task, stalled: refreshStall(task, peers) }, roundLinksOf(view, task.task.body), watches),
     )
-    .map((task) => withAbsentPcs(markIfFromUnfitPc(task, unfitPcs), view));
+    .map((task) => withAbsentPcs(markIfFromUnfitPc(task, unfitPcs), view))
+    .map(createReferenceAdder(view));
 }
 
-type TaskSurroundings = Pick<View, 'rounds' | 'peers' | 'watches' | 'unfitPcs' | 'absentPcsOffering'>;
+type TaskSurroundings = Pick<View, 'rounds' | 'peers' | 'watches' | 'unfitPcs' | 'absentPcsOffering' | 'repositories'>;
 
 function withAbsentPcs(task: TaskJson, view: TaskSurroundings): TaskJson {
   const { waiting } = task;
@@ -240,7 +241,7 @@ export function foundTaskJson(view: TaskSurroundings, found: FoundTask): TaskJso
   if (found.type !== 'found') return tombstoneJson(found.tombstone, roundLinksOf(view, found.tombstone));
   const refreshed = { ...found.view, stalled: refreshStall(found.view, view.peers()) };
   const task = taskJson(refreshed, roundLinksOf(view, found.view.task.body), view.watches());
-  return withAbsentPcs(markIfFromUnfitPc(task, view.unfitPcs()), view);
+  return createReferenceAdder(view)(withAbsentPcs(markIfFromUnfitPc(task, view.unfitPcs()), view));
 }
 
 export const historyEntryJson = ({

@@ -1,7 +1,7 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import { parseReference } from '../../base/user-input/reference.ts';
-import { isTerminal, type TaskState } from '../../protocol/state.ts';
+import { isDuplicate, isTerminal, type TaskState } from '../../protocol/state.ts';
 import { type ContinuedBranch, existingBranchOf } from '../../protocol/task/source.ts';
 import type { Tombstone } from '../../protocol/tombstone.ts';
 import { compareStrings } from '../../protocol/values/compare-strings.ts';
@@ -9,6 +9,8 @@ import type { TaskId, TaskKey } from '../../protocol/values/ids.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { formatTaskKey, isRecheck, parseIssueKey, parsePullKey } from '../../protocol/values/task-key.ts';
 import { listRenames } from '../../protocol/watching/repository-names.ts';
+import type { TaskJson } from '../../view/task-json.ts';
+import { isOnForge } from '../../view/text/task-name.ts';
 import type { TaskView } from '../core/step/io.ts';
 import type { View } from '../core/view.ts';
 
@@ -88,6 +90,27 @@ export function findStoredKey(view: TaskIndex, key: TaskKey): TaskKey {
   const name = parseIssueKey(key) === null || listRenames(view.watches()).length === 0 ? null : formatTaskKey(key);
   const found = name === null ? null : findTaskWith(view, name, []);
   return found?.type === 'found' ? found.view.task.body.key : found?.type === 'pruned' ? found.tombstone.key : key;
+}
+
+/**
+ * Returns a function that gives a task its `reference`, if each lookup above finds that task by its issue. With several
+ * repositories, a bare number could be ambiguous, or mean an issue of the clone in which the command runs.
+ */
+export function createReferenceAdder(view: Pick<View, 'repositories' | 'rounds' | 'watches'>) {
+  const formerNames = listRenames(view.watches()).map(({ from }): string => from);
+  let forgeNames: readonly string[] | undefined;
+  return (task: TaskJson): TaskJson => {
+    const issue = parseIssueKey(task.key);
+    // Only its id continues dismissed work, and another repository may have taken over a former name.
+    if (issue === null || task.resolution !== undefined || formerNames.includes(issue.repository)) return task;
+    const newest = view
+      .rounds(task.key as TaskKey)
+      .filter(({ round, end }) => round >= task.round && !isDuplicate(end));
+    if (newest.length !== 1 || newest[0]?.task !== task.id) return task;
+    forgeNames ??= view.repositories().filter(isOnForge);
+    const isOnlyRepository = forgeNames.every((name) => name.toLowerCase() === issue.repository);
+    return { ...task, reference: `${isOnlyRepository ? '' : `${issue.repository}#`}${issue.number}` };
+  };
 }
 
 /** The properties by which a user can refer to a task. */

@@ -18,6 +18,7 @@ import { explainPlacement } from '../text/placement/placement-reason.ts';
 import { explainWait, isWaitingForUser } from '../text/placement/wait-reason.ts';
 import { formatSize, sizeOf } from '../text/review-text.ts';
 import { stateTexts } from '../text/status-label.ts';
+import { referenceOf } from '../text/task-name.ts';
 import {
   checkpointsText,
   hasLostMajority,
@@ -43,7 +44,7 @@ export function listStateRows(
   nameOf: PeerNameLookup,
   nowMs: number,
 ): readonly ReportRow[] {
-  const { id, result, cancelPending, retriedAs, retryOf, duplicateOf } = task;
+  const { result, cancelPending, retriedAs, retryOf, duplicateOf } = task;
   const progress = !isEnded(task) && currentProgressOf(task);
   const size = work && sizeOf(work);
   const cost = [...state('cost', describeCost(task, work)), ...state('used', describeUse(task, work, nowMs))];
@@ -68,7 +69,7 @@ export function listStateRows(
     ...state(
       'cancel',
       cancelPending &&
-        `pending until this PC takes the task over, or most of the PCs that store it are online. To withdraw the cancellation, run \`peer adopt ${shortTaskId(id)}\`.`,
+        `pending until this PC takes the task over, or most of the PCs that store it are online. To withdraw the cancellation, run \`peer adopt ${referenceOf(task)}\`.`,
     ),
     ...state(nextRoundWord(task), retriedAs && `as ${shortTaskId(retriedAs)}`),
     ...state('now', progress && `${progress.text} · ${formatElapsed(nowMs - Date.parse(progress.at))} ago`),
@@ -98,14 +99,14 @@ function latestResultOf(task: TaskJson, work: Work | null): TaskJson['result'] {
 /** An issue's number names its own task, also when the work has gone on in a follow-up. */
 function latestStepText({ id }: TaskJson, work: Work, nameOf: PeerNameLookup, nowMs: number): string | null {
   if (work.waitsFor === null) return null;
-  const hints = work.current.id === id ? [] : [`see \`peer task ${shortTaskId(work.current.id)}\``];
+  const hints = work.current.id === id ? [] : [`see \`peer task ${referenceOf(work.current)}\``];
   const isNews = hints.length > 0 || work.waitsFor === 'request';
   return isNews ? [...stateTexts(work, nameOf, nowMs), ...hints].join(' · ') : null;
 }
 
 function reviewHint({ id }: TaskJson, work: Work | null): string | null {
   if (work?.current.id !== id || work.waitsFor !== 'review' || work.pull?.unknownSince !== undefined) return null;
-  if (work.head && awaitsOtherPc(work)) return adviseOnOtherPc(work, work.head, shortTaskId(id));
+  if (work.head && awaitsOtherPc(work)) return adviseOnOtherPc(work, work.head, referenceOf(work.current));
   if (work.pull === null)
     return `Review the branch. To merge it, ${describeMergeByHand(work.published ?? work.current)}.`;
   return (
@@ -155,7 +156,7 @@ function fixHint({ id }: TaskJson, work: Work | null): string | null {
   // A person's pull request may come from a fork, which only a follow-up can push to.
   if (parsePullKey(work.origin.key) !== null)
     return 'To ask an agent for a fix, comment `/peer TEXT` on the pull request. You can also fix the branch yourself.';
-  return `To ask the agent for a fix, run \`peer answer ${shortTaskId(id)} TEXT\`. You can also fix the branch yourself.`;
+  return `To ask the agent for a fix, run \`peer answer ${referenceOf(work.current)} TEXT\`. You can also fix the branch yourself.`;
 }
 
 function listResolutionRows({ resolution }: TaskJson, nowMs: number): readonly ReportRow[] {

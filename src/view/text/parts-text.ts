@@ -1,10 +1,10 @@
 import { turnsOf } from '../../protocol/parts/sections.ts';
 import { defaultBudgetUsd } from '../../protocol/task/budget.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
-import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { PartJson, PartsJson } from '../task-json.ts';
 import type { Work } from '../work.ts';
 import { joinWords } from './cause-text.ts';
+import { referenceOf } from './task-name.ts';
 
 /** Formats `part 1`, or `parts 1 and 2`. */
 export const formatPartNames = (numbers: readonly number[]): string =>
@@ -62,12 +62,12 @@ export function partText(part: NonNullable<Work['parts']>[number], parent: Work)
 
 /** Tells a person how to steer the parts. Null for other work. */
 export function steeringHint(work: Work): string | null {
-  const shortId = shortTaskId(work.current.id);
+  const name = referenceOf(work.current);
   const ended = findEndedPart(work);
   if (ended !== undefined)
     return `A comment on the issue explains how to retry part ${ended.number} or continue without it.`;
-  if (work.current.parts?.state === 'stopped') return `To resume the parts, run \`peer retry ${shortId}\`.`;
+  if (work.current.parts?.state === 'stopped') return `To resume the parts, run \`peer retry ${name}\`.`;
   return work.waitsFor === 'parts'
-    ? `To send a message to the agents of all parts, run \`peer answer ${shortId} TEXT\`. To stop all parts, run \`peer cancel ${shortId}\`.`
+    ? `To send a message to the agents of all parts, run \`peer answer ${name} TEXT\`. To stop all parts, run \`peer cancel ${name}\`.`
     : null;
 }

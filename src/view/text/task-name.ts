@@ -12,3 +12,11 @@ export const sanitizeTitle = (title: string): string => clip(sanitizeLine(title)
  */
 export const taskName = ({ id, key, title }: Pick<TaskJson, 'id' | 'key' | 'title'>): string =>
   `${shortTaskId(id)} (${[formatTaskKey(key), sanitizeTitle(title)].filter((text) => text !== null).join(': ')})`;
+
+export type NamedTask = Pick<TaskJson, 'id' | 'reference'>;
+
+/** Names the task in a command that is run now. Text that stays, such as a comment, needs the id. */
+export const referenceOf = ({ id, reference }: NamedTask): string => reference ?? shortTaskId(id);
+
+/** A local folder or a plain git server has neither issues nor pull requests. */
+export const isOnForge = (repository: string): boolean => /^[\w.-]+\/[\w.-]+$/.test(repository);

@@ -21,6 +21,7 @@ import { allowHostsText, hasWayOut, testProblemText, wayOutText } from './checks
 import { awaitedPcsText } from './checks/wait-text.ts';
 import { mergeWaitText } from './merge/merge-text.ts';
 import { needsPermission, permissionHint, permissionReason } from './permission-text.ts';
+import { type NamedTask, referenceOf } from './task-name.ts';
 
 export type PeerNameLookup = (peer: string | null) => string;
 
@@ -142,23 +143,23 @@ export function splitQuestion(message: string): {
 }
 
 /** Tells the user how to answer the agent's question. */
-export function answerHint({ id, plan }: Pick<TaskJson, 'id' | 'plan'>, isPlanShown = false): string {
-  const shortId = shortTaskId(id);
-  if (plan === undefined) return `To answer, run \`peer answer ${shortId} TEXT\`.`;
-  const intro = isPlanShown ? '' : `To read the plan, run \`peer task ${shortId}\`. `;
-  return `${intro}To approve the plan, run \`peer answer ${shortId} --approve\`. To correct it, run \`peer answer ${shortId} TEXT\`.`;
+export function answerHint(task: NamedTask & Pick<TaskJson, 'plan'>, isPlanShown = false): string {
+  const name = referenceOf(task);
+  if (task.plan === undefined) return `To answer, run \`peer answer ${name} TEXT\`.`;
+  const intro = isPlanShown ? '' : `To read the plan, run \`peer task ${name}\`. `;
+  return `${intro}To approve the plan, run \`peer answer ${name} --approve\`. To correct it, run \`peer answer ${name} TEXT\`.`;
 }
 
 /** Suggests the user's next step, in the details of a task that failed or asked a question. */
 export function nextStepText(task: TaskJson, nameOf: PeerNameLookup): string | null {
-  const shortId = shortTaskId(task.id);
-  const dismissHint = `To give up on the task, run \`peer dismiss ${shortId}\`.`;
+  const name = referenceOf(task);
+  const dismissHint = `To give up on the task, run \`peer dismiss ${name}\`.`;
   if (task.status === 'needs-answer') return `${answerHint(task, true)} ${dismissHint}`;
   if (task.status !== 'failed' || task.pruned === true) return stoppedWorkText(task);
-  return savedWorkText(task, nameOf) ?? `To try again, run \`peer retry ${shortId}\`. ${dismissHint}`;
+  return savedWorkText(task, nameOf) ?? `To try again, run \`peer retry ${name}\`. ${dismissHint}`;
 }
 
-/** Says how to get a cancelled task's work. Returns null if it has none. */
+/** Says how to get a cancelled task's work, or returns null. After a new start, only the id still means that work. */
 export const stoppedWorkText = ({ id, stoppedWorkUntil }: TaskJson): string | null =>
   stoppedWorkUntil === undefined
     ? null
@@ -166,10 +167,10 @@ export const stoppedWorkText = ({ id, stoppedWorkUntil }: TaskJson): string | nu
 
 /** Says where a failed task's work is saved and how to use it. Returns null if no work is left. */
 export function savedWorkText(task: TaskJson, nameOf: PeerNameLookup): string | null {
-  const { id, keptWork, attempts, retriedAs } = task;
+  const { keptWork, attempts, retriedAs } = task;
   if (retriedAs !== null) return null;
   if (needsPermission(task)) return permissionHint(task);
-  const retryCommand = `\`peer retry ${shortTaskId(id)}\``;
+  const retryCommand = `\`peer retry ${referenceOf(task)}\``;
   const attemptWithLocalWork = attempts.findLast(({ keptIn }) => keptIn !== null);
   const locationText =
     attemptWithLocalWork === undefined
@@ -189,14 +190,14 @@ export const peersText = (peers: TaskJson['electors']): string =>
 
 /** Describes the result: the pull request, or else the branch and a command that shows it. */
 export function resultText(task: TaskJson, { omitsMergeWait = false } = {}): string {
-  const { id, repository, result, attempts } = task;
-  if (isInParts(task)) return `to list the parts, run \`peer task ${shortTaskId(id)}\``;
+  const { repository, result, attempts } = task;
+  if (isInParts(task)) return `to list the parts, run \`peer task ${referenceOf(task)}\``;
   if (result === null) return '-';
   if (result.nothingToDo)
     return task.afterParts ? 'done: its parts are merged, and the last agent found nothing missing' : 'nothing to do';
   const { pullRequest, branch, branchState, verified, testProblem, secondLook } = result;
   if (branchState !== undefined) return `branch ${branch} (${branchState})`;
-  const checksFailText = `not ready: its checks fail (see \`peer logs ${shortTaskId(id)}\`)`;
+  const checksFailText = `not ready: its checks fail (see \`peer logs ${referenceOf(task)}\`)`;
   const notPassedText = verified === null ? unverifiedText(result) : checksFailText;
   const wayOut = testProblem === undefined ? '' : describeWayOut(task, testProblem);
   const problemText = testProblem && `not verified: ${describeProblem(result, testProblem)}${wayOut}`;
@@ -230,12 +231,13 @@ function describeProblem({ details, pullRequest }: NonNullable<TaskJson['result'
 }
 
 /** No change of the repository helps a PC on which a check fails that passes elsewhere. */
-function describeWayOut({ id, repository, result }: TaskJson, problem: TestProblem): string {
+function describeWayOut(task: TaskJson, problem: TestProblem): string {
+  const { repository, result } = task;
   const notes = result?.details?.settings ?? {};
   // The report has that advice in a row of its own.
   if (problem.code === awaitsAuthorCode) return '';
   if (result?.isFromUnfitPc)
-    return `; the checks pass on another PC: when that PC is free, run \`peer retry ${shortTaskId(id)}\``;
+    return `; the checks pass on another PC: when that PC is free, run \`peer retry ${referenceOf(task)}\``;
   const host = problem.code === 'blocked-host' ? problem.subject : result?.blockedHost;
   if (host !== undefined && !mayBeDatabase(host))
     return `; to allow the blocked host, ${allowHostsText([host])}${onPcText(notes.pc)}`;

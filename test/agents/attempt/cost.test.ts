@@ -181,7 +181,7 @@ test.each([
   const job = { ...jobFor(pc.task()), spendableUsd: 10, leftTodayUsd: 0.25 };
   const { reports, published } = pc.start(telling(), job, { reviewer });
   await published();
-  expect(reports.of('details').at(-1)?.details).toEqual({ review: { agent: 'dear', costUsd: 0.25 } });
+  expect(reports.of('details').at(-1)?.details).toEqual({ review: { agent: 'dear', costUsd: 0.25 }, tokens: 2 });
 });
 
 test.each([

@@ -276,7 +276,7 @@ describe('approves nothing', () => {
   test('in a repository that is not watched', async () => {
     service.watched = [];
     expect((await merge([publish(1).id])).text).toMatch(
-      /peer watch --repo.*`gh pr merge https:\/\/forge.test\/pull\/4`.*`peer diff \w{8}`/,
+      /peer watch --repo.*`gh pr merge https:\/\/forge.test\/pull\/4`.*`peer diff 1`/,
     );
   });
 });
@@ -543,4 +543,14 @@ test.each([
   const { text } = await merge(['1'], ['m']);
   expect(text.includes('failed on `main` too')).toBe(approved.length > 0);
   expect(listApproved()).toEqual(approved);
+});
+
+test('a merged pull request is no refusal, unless another commit was named', async () => {
+  const [first, second] = [publish(1), publish(2)];
+  setup.github.mergePull(first.number);
+  expect(await merge([first.id, second.id])).toMatchObject({
+    code: 0,
+    text: expect.stringMatching(/PR #\d+ is already merged\..*1 approved, 1 already merged\./s),
+  });
+  expect(await merge(['1@abcdef0'])).toMatchObject({ code: 1 });
 });

@@ -157,7 +157,7 @@ describe('`peer status | cat`', () => {
     const text = describeStatus(statusJson(new FakeService(...old, makeView('the one that matters'))), 5_000);
     expect(text.split('\n').length).toBeLessThan(80);
     expect(text).toMatch(/^Waiting 1\n[0-9a-f]{8} {2}the one that matters/m);
-    expect(text).toMatch(/To list all 301 tasks, run `peer tasks`\.$/);
+    expect(text).toMatch(/To list the other tasks, run `peer tasks`\.$/);
   });
 });
 

@@ -21,6 +21,7 @@ import { originGenerationOf } from '../../../src/protocol/coordination/generatio
 import { signTask } from '../../../src/protocol/record.ts';
 import { assign, endAttempt, initialState, type Outcome, type TaskState } from '../../../src/protocol/state.ts';
 import type { Draft } from '../../../src/protocol/task/draft.ts';
+import { formatRepository } from '../../../src/protocol/task/repository.ts';
 import type { Tombstone } from '../../../src/protocol/tombstone.ts';
 import { type HostId, type PeerId, type TaskId, type TaskKey, wallMs } from '../../../src/protocol/values/ids.ts';
 import { promptKey } from '../../../src/protocol/values/task-key.ts';
@@ -125,6 +126,11 @@ export class FakeService implements PeerService, View {
 
   unfitPcs(): readonly UnfitView[] {
     return this.unfit;
+  }
+
+  repositories(): readonly string[] {
+    const names = this.tasks().map(({ task }) => formatRepository(task.body.repository));
+    return [...names, ...this.tombstones().map(({ repository }) => repository)];
   }
 
   absentPcsOffering(): readonly string[] {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { tasksJson } from '../../../src/peer/control/json.ts';
 import {
   describeCandidates,
   describeMissingTask,
@@ -10,6 +11,7 @@ import {
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { TaskKey } from '../../../src/protocol/values/ids.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
+import { issueKey } from '../../../src/protocol/values/task-key.ts';
 import { type WatchKey, watchKeyOf } from '../../../src/protocol/watching/watch.ts';
 import { endedAs, FakeService, makeView } from './fake-service.ts';
 
@@ -180,5 +182,35 @@ describe('after a rename', () => {
     const both = Object.assign(new FakeService(old, newer), { watched: [...watched, watchOf('app', 10)] }).view();
     expect(findTask(both, 'acme/shop#7')).toEqual({ type: 'found', view: old });
     expect(findTask(both, 'acme/app#7')).toEqual({ type: 'found', view: newer });
+  });
+});
+
+describe('a task has a reference', () => {
+  const listReferences = (...views: readonly TaskView[]) => {
+    const mesh = new FakeService(...views);
+    const tasks = tasksJson(mesh);
+    for (const { id, reference = id } of tasks.filter((task) => task.reference))
+      for (const find of [findTask, findTaskToRetry, findTaskToCancel])
+        expect(find(mesh, reference)).toMatchObject({ type: 'found', view: { task: { id } } });
+    return tasks.map(({ reference }) => reference);
+  };
+  const hosted = (name: string, number: number, round = 1, more: Partial<TaskView> = {}): TaskView => {
+    const repository = { type: 'github', owner: 'Acme', name } as const;
+    return makeView(`${name} ${number} ${round}`, more, { key: issueKey(repository, number), repository, round });
+  };
+
+  it('only as the newest round of an issue', () => {
+    const rounds = [hosted('shop', 7, 1, { state: failed }), hosted('shop', 7, 2)];
+    expect(listReferences(...rounds, followUp, prompt)).toEqual([undefined, '7', undefined, undefined]);
+  });
+
+  it('with its repository, if the mesh knows several', () => {
+    expect(listReferences(hosted('shop', 7), hosted('app', 8))).toEqual(['acme/shop#7', 'acme/app#8']);
+  });
+
+  it('unless it is dismissed, or shares its round with another task', () => {
+    const resolution = { state: 'dismissed', at: wallMs(3_000), by: 'alpha' } as const;
+    const twins = [hosted('shop', 8), makeView('twin', {}, hosted('shop', 8).task.body)];
+    expect(listReferences(hosted('shop', 7, 1, { state: failed, resolution }), ...twins).filter(Boolean)).toEqual([]);
   });
 });

@@ -18,6 +18,7 @@ export class UsageReporter {
   /** Whether the agent has reported how much is used of a limit that applies to its model. */
   hasPlanUsage = false;
   #details: AttemptDetails = {};
+  #runCount = 0;
   readonly #getReserve: () => Reserve;
   readonly #report: (report: AgentReport) => void;
 
@@ -31,6 +32,8 @@ export class UsageReporter {
       case 'usage':
         if (event.review !== undefined) this.reportDetails({ review: event.review });
         this.costUsd = event.costUsd;
+        if (event.inputTokens + event.outputTokens > 0)
+          this.reportDetails({ tokens: Math.round(event.inputTokens + event.outputTokens) });
         return;
       case 'model':
         // Validate the name: an agent can print anything, and the name is shown on GitHub.
@@ -65,6 +68,11 @@ export class UsageReporter {
     const message = `${Math.floor(remainingPercent)}% of the plan is left, and ${setting} keeps ${percent}% for you`;
     const why = usageLimitCause(message, family ?? null);
     this.#report({ type: 'reserve', until: resetsAt, why, ...(borrowedFrom !== undefined && { isBorrowed: true }) });
+  }
+
+  countRun(): void {
+    this.#runCount += 1;
+    if (this.#runCount > 1) this.reportDetails({ runs: this.#runCount });
   }
 
   reportDetails(update: AttemptDetails): void {

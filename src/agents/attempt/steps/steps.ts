@@ -118,7 +118,10 @@ export class Steps {
       readFacts: () => this.#readFacts(),
       save: (point) => this.#save(point),
       prepareTurn: (progress, request) => this.#conversation.prepareTurn(progress, request),
-      runTurn: (progress, point) => this.#conversation.runTurn(progress, point),
+      runTurn: (progress, point) => {
+        this.#attempt.reporter.usage.countRun();
+        return this.#conversation.runTurn(progress, point);
+      },
       commit: (progress, save) => commitTurn(this.bench, this.#attempt, progress, this.#readFacts(), save),
       check: (progress, change, saveFirst) => this.#checker.check(progress, change, saveFirst),
       review: (work) => this.#review(work),

@@ -22,6 +22,10 @@ export const attemptDetailsShape = {
   noTurn: z.literal(true).optional(),
   /** Set if the finished work changes only workflows, and so is published only with `--allow-workflows`. */
   onlyWorkflows: z.literal(true).optional(),
+  /** How often the agent was started, if more than once. Each repair of failing checks is another run. */
+  runs: z.int().positive().optional().catch(undefined),
+  /** The tokens that the agents' models have read and written, if they report that. */
+  tokens: z.int().nonnegative().optional().catch(undefined),
 };
 export type AttemptDetails = z.infer<z.ZodObject<typeof attemptDetailsShape>>;
 
@@ -35,6 +39,8 @@ export const pickAttemptDetails = ({
   noAgent,
   noTurn,
   onlyWorkflows,
+  runs,
+  tokens,
 }: AttemptDetails): AttemptDetails => ({
   ...(model !== undefined && { model }),
   ...(review !== undefined && { review }),
@@ -44,4 +50,6 @@ export const pickAttemptDetails = ({
   ...(noAgent !== undefined && { noAgent }),
   ...(noTurn !== undefined && { noTurn }),
   ...(onlyWorkflows !== undefined && { onlyWorkflows }),
+  ...(runs !== undefined && { runs }),
+  ...(tokens !== undefined && { tokens }),
 });

@@ -1,6 +1,5 @@
 import { findClosestWord } from '../../../base/text/closest-word.ts';
 import { configAddCommand } from '../../../base/user-input/config-command.ts';
-import { shortTaskId } from '../../../protocol/values/short-ids.ts';
 
 /** Repositories and PCs may define more. */
 const builtInSpecialties = ['backend', 'devops', 'frontend', 'general', 'gpu', 'testing'];
@@ -18,15 +17,21 @@ export function formatOfferCommands(specialties: readonly string[]): string {
   return specialties.includes('gpu') ? `\`${configAddCommand('allowDevices', ['gpu'])}\` and ${start}` : start;
 }
 
+/** No PC learns whether another has `allowDevices`, so the advice covers both cases. */
+export const beginStartAdvice = (missing: readonly string[]): string =>
+  missing.includes('gpu')
+    ? 'If `allowDevices` is set already, `peer doctor` on that PC says why it does not offer its card. Otherwise, start'
+    : 'Start';
+
 /** Says what to do about a task that no PC has the specialties for. Its watch may require more than `requires`. */
 export function adviseOnSpecialties(id: string, requires: readonly string[], missing: readonly string[]): string {
   const specialties = [...new Set([...requires, ...missing])];
-  const cancel = `cancel the task with \`peer cancel ${shortTaskId(id)}\``;
+  const cancel = `cancel the task with \`peer cancel ${id}\``;
   const corrected = correctSpecialties(
     specialties,
     requires.filter((name) => !missing.includes(name)),
   );
   return corrected === null
-    ? `Start a peer with ${formatOfferCommands(specialties)}, or ${cancel}.`
+    ? `${beginStartAdvice(missing)} a peer with ${formatOfferCommands(specialties)}, or ${cancel}.`
     : `Did you mean \`--requires ${corrected}\`? If so, ${cancel}, and submit it again.`;
 }

@@ -5,12 +5,12 @@ import type { TakeoverWait } from '../../../protocol/coordination/takeover.ts';
 import { defaultTiming } from '../../../protocol/timing.ts';
 import { transientAgentCauses } from '../../../protocol/values/attempt/transient-causes.ts';
 import { compareStrings } from '../../../protocol/values/compare-strings.ts';
-import { shortTaskId } from '../../../protocol/values/short-ids.ts';
 import { findCurrentRefusal } from '../../task/api-refusals.ts';
 import type { TaskJson } from '../../task-json.ts';
 import { joinWords, type StallInfo, stallText } from '../cause-text.ts';
 import { adviseOnAgentWait } from '../models/model-text.ts';
-import { adviseOnSpecialties } from './specialty-hint.ts';
+import { referenceOf } from '../task-name.ts';
+import { adviseOnSpecialties, beginStartAdvice } from './specialty-hint.ts';
 
 /**
  * Describes why a task waits: unreachable electors, or each PC's reason for declining. With `isShort`, PCs that share a
@@ -111,8 +111,9 @@ export function adviseOnWait(task: TaskJson, id: string): string | null {
 
 /** Explains why a task is waiting and how to fix it. Returns null if it is not waiting. */
 export function explainWait(task: TaskJson): string | null {
-  const { id, repository, requires, waiting, electors } = task;
-  const advice = adviseOnWait(task, shortTaskId(id));
+  const { repository, requires, waiting, electors } = task;
+  const id = referenceOf(task);
+  const advice = adviseOnWait(task, id);
   const refusal = describeRefusal(task);
   if (refusal !== null && waiting?.type !== 'unreachable') return `${refusal}. ${advice}`;
   if (waiting === null) return null;
@@ -128,7 +129,7 @@ export function explainWait(task: TaskJson): string | null {
   if (waiting.absentPcs)
     return `${reason}. Start the peer on ${joinWords(waiting.absentPcs.map(sanitizeName), 'or')}, which offers ${joinWords(why.missing, 'and')}.`;
   if (why.isByWatch)
-    return `${reason}. Start a peer that offers ${joinWords(why.missing, 'and')}, or run \`peer watch --repo ${sanitizeLine(repository)} --no-requires\`.`;
+    return `${reason}. ${beginStartAdvice(why.missing)} a peer that offers ${joinWords(why.missing, 'and')}, or run \`peer watch --repo ${sanitizeLine(repository)} --no-requires\`.`;
   return `${reason}. ${adviseOnSpecialties(id, requires, why.missing)}`;
 }
 
@@ -139,7 +140,7 @@ function adviseOnAbsentElectors(id: string, waiting: AbsentElectors, electors: T
     return 'The work is finished on this PC, which will soon take the task over and publish it.';
   if (takeover && isTakenOverSoon(waiting)) return takeoverTexts[takeover];
   const why = takeover ? `${takeoverTexts[takeover]} ` : '';
-  const adopt = `\`peer adopt ${shortTaskId(id)}\``;
+  const adopt = `\`peer adopt ${id}\``;
   if (isFinishedHere) return `${why}The work is finished on this PC. To publish it from here, run ${adopt}.`;
   const names = electors.filter(({ reachable }) => !reachable).map(({ name }) => sanitizeName(name));
   const neededCount = majorityOf(waiting.electors) - (waiting.electors - waiting.unreachable);

@@ -112,12 +112,13 @@ describe('a new folder of many files', () => {
 });
 
 test('all points are in one question', async () => {
-  const { published, prompts } = start([
+  const { published, prompts, reports } = start([
     [`${stashes}; touch scratch`, 'Adds b.\nNOTHING TO DO: docs'],
     [':', 'Fine.'],
   ]);
   await published();
   expect(prompts).toHaveLength(2);
+  expect(reports.of('details').at(-1)?.details.runs).toBe(2);
   await expect(prompts[1]).toMatchFileSnapshot('../prompts/discrepancies.txt');
 });
 
