@@ -1,23 +1,16 @@
 import { messageOf } from '../../base/exit.ts';
 import { isTransient } from '../../base/retry.ts';
-import { ensureSection, MeshComments } from '../../forge/comments.ts';
+import { MeshComments } from '../../forge/comments.ts';
 import { ForgeError, isFinalRefusal, nullIfRefused, nullIfUnconfirmed } from '../../forge/errors.ts';
-import { holdPull } from '../../forge/pulls/hold.ts';
-import { deleteMergedBranch, findLongLivedCause, updateHeadBranch } from '../../forge/pulls/long-lived.ts';
-import { toMergeRefusal } from '../../forge/pulls/merge-refusal.ts';
+import { deleteMergedBranch, findLongLivedCause } from '../../forge/pulls/long-lived.ts';
 import { bareNameOf } from '../../forge/review-bots.ts';
 import type { Pull, PullFingerprint } from '../../forge/reviews.ts';
-import { formatResultComment } from '../../forge/text/description.ts';
-import { resultMarker } from '../../forge/text/marker.ts';
-import { findPostedSpelling, type PullMarker } from '../../forge/text/pull-marker.ts';
 import { parseAnsweredRequest } from '../../forge/text/replies.ts';
 import { type TaskId, wallMs } from '../../protocol/values/ids.ts';
 import { isRecheck, pullKeyPrefix } from '../../protocol/values/task-key.ts';
 import type { MergePreview } from '../../view/merge-preview.ts';
 import type { MergeReasonType } from '../../view/merge-reason.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
-import { toStopRecord } from '../commands/answers.ts';
-import { formatStop } from '../commands/stop-text.ts';
 import { isMergeCommand } from '../commands/syntax/grammar.ts';
 import { BaseRewrites } from './base-rewrites.ts';
 import { MergeLines } from './merge-lines.ts';
@@ -28,8 +21,9 @@ import { schedulerOf } from './plan/merge/actions.ts';
 import { toReasonFields, toStatus } from './plan/merge/status.ts';
 import { isConflictRepair } from './plan/merge-line/repairs.ts';
 import { answerStateOf, findOpenRecheck, recheckStateOf } from './plan/recheck.ts';
-import type { ActionResult, PullAction } from './plan/steps.ts';
+import type { PullAction } from './plan/steps.ts';
 import { describeWaitingRepair } from './plan/verdict.ts';
+import { PullPerformer } from './pull-performer.ts';
 import { PullPlanner, type PullReading } from './pull-planner.ts';
 import { type PullHandler, PullPoller } from './pull-poller.ts';
 import { PullReader, type ReaderDeps, rulesTtlMs } from './pull-reader.ts';
@@ -44,9 +38,6 @@ export interface FollowerDeps extends ReaderDeps {
 
 const oldAutoMergeText =
   'an older version set `--auto-merge`, and the repository does not allow auto-merge: give `peer watch` that flag again';
-
-const budgetSpentText =
-  '**issue-mesh** has spent the budget for this pull request, so no agent can work on it. Make any further changes yourself.';
 
 interface FollowState {
   readonly planner: PullPlanner;
@@ -64,7 +55,7 @@ interface FollowState {
 export class Follower {
   readonly #deps: FollowerDeps;
   readonly #poller: PullPoller;
-  readonly #comments: MeshComments;
+  readonly #performer: PullPerformer;
   readonly #states = new Map<number, FollowState>();
   readonly #reader: PullReader;
   readonly #mergeLines = new MergeLines();
@@ -79,8 +70,9 @@ export class Follower {
 
   constructor(deps: FollowerDeps) {
     this.#deps = deps;
-    this.#comments = new MeshComments(deps.forge);
-    this.#reader = new PullReader(deps, this.#comments);
+    const comments = new MeshComments(deps.forge);
+    this.#reader = new PullReader(deps, comments);
+    this.#performer = new PullPerformer(deps, comments);
     this.#rewrites = new BaseRewrites(deps.forge);
     this.#poller = new PullPoller(deps.forge, deps.pullTasks, deps.now);
   }
@@ -228,7 +220,13 @@ export class Follower {
         let endsDraft = false;
         const perform = (action: PullAction) => {
           endsDraft ||= action.type === 'ready';
-          return this.#perform(repository, reading.snapshot, state, action);
+          const merge = () => this.#merge(repository, tracked, state);
+          return this.#performer.perform(action, {
+            repository,
+            snapshot: reading.snapshot,
+            planner: state.planner,
+            merge,
+          });
         };
         const wasMerged = state.mergedHead === pull.head;
         const { isIdle, input, decision, entry, isApprovedWait } = await state.planner.run(reading, now(), perform);
@@ -368,127 +366,7 @@ export class Follower {
     const trackedPull = await this.#withAnswered(tracked, pull);
     const input = await new PullPlanner().read(reading, this.#deps.now());
     const text = describeDroppedRequests({ ...input, trackedPull }, read);
-    if (text !== null) await this.#commentOnce(pull, { type: 'dropped-requests', at: read.endedAt }, text);
-  }
-
-  async #commentOnce({ number, conversation }: OpenPull, wanted: PullMarker, text: string): Promise<void> {
-    const marker = findPostedSpelling(wanted, conversation);
-    await this.#comments.ensure(number, { marker, body: `${text}\n\n${marker}`, isFinal: true }, conversation);
-  }
-
-  async #perform(
-    repository: FollowedRepository,
-    snapshot: PullSnapshot,
-    state: FollowState,
-    action: PullAction,
-  ): Promise<ActionResult> {
-    try {
-      return await this.#dispatch(repository, snapshot, state, action);
-    } catch (error) {
-      return this.#handleActionError(repository, snapshot.pull, state, action, error);
-    }
-  }
-
-  async #dispatch(
-    repository: FollowedRepository,
-    { pull, trackedPull, holds }: PullSnapshot,
-    state: FollowState,
-    action: PullAction,
-  ): Promise<ActionResult> {
-    const { forge, pullTasks } = this.#deps;
-    const { number } = pull;
-    switch (action.type) {
-      case 'submit':
-      case 'retry': {
-        const outcome = await (action.type === 'submit'
-          ? pullTasks.submitFollowUp(trackedPull.task, action.draft, repository)
-          : pullTasks.retryFollowUp(trackedPull.task, action.key, action.post, repository, action.modelChoice));
-        if (outcome === 'budget-spent') await this.#commentOnce(pull, { type: 'budget-spent' }, budgetSpentText);
-        return outcome === 'later' ? 'later' : 'changed';
-      }
-      case 'cancel':
-      case 'withdraw':
-        await (action.type === 'cancel'
-          ? pullTasks.cancelFollowUps(action.key ?? pullKeyPrefix(repository, number), action.reason)
-          : pullTasks.withdrawFollowUp(action.key, action.reason));
-        // A task cannot be cancelled while it is publishing. Return `later`, so that the next poll cancels it if
-        // needed.
-        return 'later';
-      case 'tell':
-        if (!action.isEdit || !(await forge.tracker.hasUnseenEditors?.()))
-          await pullTasks.tellAgent(action.key, action.note);
-        return 'done';
-      case 'warn':
-        pullTasks.warnFollowUpProblem(repository, number, action.problem);
-        return 'done';
-      case 'comment':
-        await this.#commentOnce(pull, action.marker, action.text);
-        return 'done';
-      case 'record-stop':
-        await this.#comments.ensure(
-          action.stop.issue,
-          toStopRecord(action.stop, formatStop(action.stop, `its work on #${number}`, action.savedWorkOf)),
-        );
-        return 'done';
-      case 'rerun':
-        return (await forge.reviews.rerunChecks?.(action.checks)) ? 'changed' : 'done';
-      case 'retitle':
-        await forge.reviews.retitle(number, action.title);
-        return 'changed';
-      case 'merge':
-        await this.#merge(repository, trackedPull, state);
-        return 'later';
-      case 'dequeue':
-      case 'disable-auto-merge':
-        await (action.type === 'dequeue'
-          ? forge.reviews.mergeQueue?.dequeue(number)
-          : forge.reviews.disableAutoMerge(number));
-        await this.#commentOnce(pull, action.marker, action.text);
-        return 'changed';
-      case 'hold':
-        await holdPull(forge.reviews, this.#comments, pull, action.hold);
-        return 'changed';
-      case 'ready':
-        await forge.reviews.markReady(number, holds.draftedAt);
-        return 'changed';
-      case 'describe':
-        await ensureSection(forge.reviews, number, action.section);
-        return 'done';
-      case 'show-result': {
-        const comment = { marker: resultMarker, body: formatResultComment(action.section) };
-        await this.#comments.ensure(number, comment, pull.conversation);
-        return 'done';
-      }
-      case 'update-branch':
-        await updateHeadBranch(forge, pull, repository.base);
-        return 'changed';
-    }
-  }
-
-  /** Reports an action that the forge has refused. Rethrows every other error. */
-  #handleActionError(
-    repository: FollowedRepository,
-    { number, head }: OpenPull,
-    { planner }: FollowState,
-    { type }: PullAction,
-    error: unknown,
-  ): ActionResult {
-    const { pullTasks, now } = this.#deps;
-    if (!(error instanceof ForgeError) || error.code === 'unauthorized') throw error;
-    const isMerging = type === 'merge' || type === 'update-branch';
-    // On a merge or a branch update, HTTP 500 or an unknown GraphQL error may be permanent, so it counts as a refusal.
-    const mayBePermanent = isMerging && (error.status === 500 || error.status === 200);
-    if (isTransient(error) && !mayBePermanent) throw error;
-    if (!isMerging) {
-      // For example, the conversation is locked. The other actions can still succeed.
-      pullTasks.warnFollowUpProblem(repository, number, error.message);
-      return 'done';
-    }
-    const cause = toMergeRefusal(error);
-    if (planner.memory.refusal?.cause?.reason !== cause.reason)
-      pullTasks.warnAutoMergeProblem(repository, `#${number}: ${error.message}`);
-    planner.recordRefusal({ action: type, head, cause, at: now() });
-    return 'later';
+    if (text !== null) await this.#performer.commentOnce(pull, { type: 'dropped-requests', at: read.endedAt }, text);
   }
 
   /** Reads the pull request once more, and merges it only if the rules still allow that. */
