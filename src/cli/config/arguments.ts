@@ -1,7 +1,6 @@
 import { usageError } from '../../base/exit.ts';
 import { findClosestWord } from '../../base/text/closest-word.ts';
-import { explainOtherPeriod } from '../../peer/home/config-messages.ts';
-import { type SettingName, settingNames, settingRows } from '../../peer/home/settings/table.ts';
+import { explainOtherPeriod, type SettingName, settingNames, settingRows } from '../../peer/home/settings/table.ts';
 
 export interface ConfigFlags {
   readonly repo?: string;

@@ -1,7 +1,7 @@
 import { findClosestWord } from '../../base/text/closest-word.ts';
 import type { SchemaIssue } from './json-file.ts';
 import { maskSecret } from './settings/secret-values.ts';
-import { findSetting, settingNames } from './settings/table.ts';
+import { budgetNamePattern, explainOtherPeriod, findSetting, settingNames } from './settings/table.ts';
 
 const maxValueLength = 60;
 
@@ -17,13 +17,6 @@ export function formatConfigIssue(issue: SchemaIssue, rawConfig: unknown): strin
 const formatUnknownSetting = (key: string): string =>
   `${toTruncatedJson(key)} is not a known setting (${explainOtherPeriod(key) ?? `did you mean ${JSON.stringify(findClosestWord(key, settingNames))}?`})`;
 
-/** `monthlyBudgetUsd` is no typing error. Whoever only renamed it would allow a month's amount each day. */
-export const explainOtherPeriod = (name: string): string | null =>
-  budgetNamePattern.test(name) && /hour|week|month|year|annual|total/i.test(name)
-    ? 'a budget is for one day, so put a day’s share into dailyBudgetUsd or meshDailyBudgetUsd'
-    : null;
-
-const budgetNamePattern = /budget|usd|cost|spend/i;
 const budgetAdvice =
   'sets no budget, and is ignored; use "dailyBudgetUsd" to limit a day on this PC, or --budget-usd with `peer submit` or `peer watch` to limit each task';
 

@@ -399,3 +399,12 @@ export const findSetting = (name: string): Setting | undefined => settingRows.fi
 
 /** `--capacity <n>` → `--capacity` */
 export const flagNameOf = ({ flag }: Setting): string | undefined => flag?.usage.split(' ')[0];
+
+/** Matches an unknown setting by which its user may have meant to limit the spending. */
+export const budgetNamePattern = /budget|usd|cost|spend/i;
+
+/** `monthlyBudgetUsd` is no typing error. Whoever only renamed it would allow a month's amount each day. */
+export const explainOtherPeriod = (name: string): string | null =>
+  budgetNamePattern.test(name) && /hour|week|month|year|annual|total/i.test(name)
+    ? 'a budget is for one day, so put a day’s share into dailyBudgetUsd or meshDailyBudgetUsd'
+    : null;
