@@ -25,6 +25,8 @@ export const maxTotalBytes = 20 * 1024 ** 3;
  * side.
  */
 const neededWorkingCopyCount = 2;
+/** A base of 2.2 GB in 73,000 files took 29 s to copy on a busy PC. */
+const copiedBytesPerMs = 100_000;
 export const maxUnusedMs = 30 * 24 * 60 * 60_000;
 
 /** Names a base. */
@@ -80,6 +82,13 @@ export class Bases {
     const state = await this.#folderFor(key, workingCopy).readState();
     const hasExpired = Date.now() > (state?.expiresAtMs ?? Infinity);
     return state?.copies === (key.copies ?? '') && !hasExpired ? state.commit : null;
+  }
+
+  /** Returns how long the next lease would wait for its working copy to be made. 0 if that exists. */
+  async estimateCopyMs(key: BaseKey): Promise<number> {
+    const workingCopy = this.#findFreeWorkingCopy(key);
+    const { bytes, workingCopies } = await this.#folderFor(key, workingCopy).readUsage();
+    return workingCopies.has(workingCopy) ? 0 : bytes / copiedBytesPerMs;
   }
 
   /** Leases the first working copy that is free. `change` is the agent's commit that it will check. */

@@ -87,6 +87,10 @@ export class WorkingCopies {
     return openWorkingCopy({ ...request, ...origin, root, lease, isInPlace });
   }
 
+  async estimateCopyMs(): Promise<number> {
+    return this.source.trusted ? this.workspaces.bases.estimateCopyMs(this.source.trusted) : 0;
+  }
+
   /** Starts to copy the base for the next working copy, in the background. */
   copyAhead(): void {
     if (this.source.trusted) this.workspaces.bases.prepare(this.source.trusted);

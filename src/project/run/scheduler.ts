@@ -16,6 +16,8 @@ interface ScheduleRequest {
   readonly plan: () => readonly ScheduledTask[];
   /** Null if tasks must never run side by side. */
   readonly hasIdleCore: (() => boolean) | null;
+  /** A task that needs a new copy starts beside the others only once it has waited as long as that copy takes. */
+  readonly estimateCopyMs?: () => Promise<number>;
   readonly signal: AbortSignal;
   /** Each running task needs its own copy of the warm checkout. */
   readonly maxRunning?: number;
@@ -23,7 +25,7 @@ interface ScheduleRequest {
 
 /** Keeps the plan's first task running until the plan is empty, and starts later ones beside it where a core is idle. */
 export async function schedule(request: ScheduleRequest): Promise<void> {
-  const { plan, hasIdleCore, signal, maxRunning = Math.min(3, availableParallelism()) } = request;
+  const { plan, hasIdleCore, estimateCopyMs, signal, maxRunning = Math.min(3, availableParallelism()) } = request;
   const running = new Map<string, { readonly controller: AbortController; readonly done: Promise<unknown> }>();
   const errors: unknown[] = [];
   const listEnds = () => [...running.values()].map(({ done }) => done);
@@ -39,13 +41,14 @@ export async function schedule(request: ScheduleRequest): Promise<void> {
     await Promise.all(listEnds());
   };
   const fillCoresUntilOneEnds = async (tasks: readonly ScheduledTask[]): Promise<void> => {
-    for (;;) {
+    const sample = () => delay(sampleMs).then(async () => (await estimateCopyMs?.()) ?? 0);
+    for (let waitedMs = sampleMs; ; waitedMs += sampleMs) {
       const next = tasks.find(({ slot, isExclusive }) => !isExclusive && !running.has(slot));
       const hasRoom = next && hasIdleCore && running.size < maxRunning;
-      const event = await Promise.race([...listEnds(), ...(hasRoom ? [delay(sampleMs, 'sample')] : [])]);
+      const copyMs = await Promise.race([...listEnds(), ...(hasRoom ? [sample()] : [])]);
       const isIdle = hasIdleCore?.();
-      if (event !== 'sample') return;
-      if (next && isIdle) start(next);
+      if (typeof copyMs !== 'number') return;
+      if (next && isIdle && waitedMs >= copyMs) start(next);
     }
   };
   try {

@@ -129,12 +129,13 @@ class Verification {
   }
 
   async run(): Promise<Outcome> {
-    const { change, start, failedSuiteIds, idleMeter, deadline } = this.#request;
+    const { checkouts, change, start, failedSuiteIds, idleMeter, deadline } = this.#request;
     const idleCores = idleMeter?.();
     await schedule({
       plan: () => planRuns(this.#input).map((run) => this.#toTask(run)),
       // An install leaves cores idle too. The other jobs get its result if they wait.
       hasIdleCore: idleCores ? () => idleCores() > 0.5 && this.#isInstalled : null,
+      estimateCopyMs: () => checkouts.estimateCopyMs(),
       signal: deadline.signal,
     });
     const input = this.#input;

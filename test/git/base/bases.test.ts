@@ -80,6 +80,15 @@ describe('a working copy', () => {
     expect((await take()).run(describes)).toBe(clean);
   });
 
+  test('takes time to make only if all others are in use', async () => {
+    await build();
+    const first = await take();
+    expect(await bases.estimateCopyMs(key)).toBeGreaterThan(0);
+    await (await take()).close();
+    expect(await bases.estimateCopyMs(key)).toBe(0);
+    await first.close();
+  });
+
   test('gets only the changed files again, with their times', async () => {
     await build();
     const stamps = `node -p 'const { ino, ctimeMs } = fs.statSync("node_modules/moded"); [ino, ctimeMs, +fs.statSync("node_modules/edited").mtime]'`;

@@ -185,6 +185,11 @@ export class Checkouts {
     this.#besideAgent = this.#warmUp('beside-agent').catch(() => {});
   }
 
+  /** Returns how long one more job would wait for its working copy. A failure means that the base is being replaced. */
+  async estimateCopyMs(): Promise<number> {
+    return (await this.#options.warmUp?.workingCopies.estimateCopyMs().catch(() => 0)) ?? 0;
+  }
+
   /** Resolves when nothing runs in the background. */
   settle(): Promise<void> {
     return this.#besideAgent;
