@@ -2,6 +2,7 @@ import { realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { configDefaults, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { withoutClosedFolders } from './src/base/processes/closed-folders.ts';
 import { noMachineGitConfig } from './test/support/git/machine-config.ts';
 import { compileCache } from './test/support/vitest/compile-cache.ts';
 import { e2eTests, hasTag, onDemandTests, slowTests, tagged, tags, withTag } from './test/support/vitest/tags.ts';
@@ -63,6 +64,8 @@ class LongestFirst extends BaseSequencer {
 const env = {
   ...compileCache,
   ...noMachineGitConfig,
+  // `peer` does this when it starts, but most tests call its modules directly.
+  PATH: withoutClosedFolders(process.env.PATH ?? ''),
   // In another time zone, an agent's prompt would name a file that sets UTC.
   TZ: 'UTC',
   // On macOS, the temporary folder is behind the link /var, and programs print the resolved path.

@@ -5,6 +5,7 @@ import { Command } from 'commander';
 import { sanitizeLine } from '../base/console-text.ts';
 import { type CliError, type ExitCode, ExitCodes, usageError } from '../base/exit.ts';
 import { clip } from '../base/lines.ts';
+import { withoutClosedFolders } from '../base/processes/closed-folders.ts';
 import { secrets } from '../base/secrets/secrets.ts';
 import { findClosestWord } from '../base/text/closest-word.ts';
 import { normalizeEnv } from '../base/user-input/variables.ts';
@@ -25,6 +26,7 @@ export async function main(args: readonly string[]): Promise<void> {
   process.stderr.on('error', () => {});
   const cwd = ensureWorkingDirectory();
   normalizeHomeEnv(process.env);
+  process.env.PATH &&= withoutClosedFolders(process.env.PATH);
   // The current folder may be deleted while the peer runs, and spawning a process in it would then fail.
   if (isForegroundStart(args)) process.chdir('/');
   // Short-lived commands disable zod's JIT compilation, which only pays off in a long-running process. Setting this

@@ -1,6 +1,7 @@
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { withoutClosedFolders } from '../../src/base/processes/closed-folders.ts';
 import { type RunOptions, run } from '../../src/base/processes/run.ts';
 import { useFolder } from '../agents/support.ts';
 
@@ -20,6 +21,16 @@ describe('a program', () => {
     expect((await shell('cat', { inputFile: file })).stdout).toBe('a file');
     expect(await shell('cat')).toMatchObject({ failed: false, stdout: '' });
     expect(await shell('exit 0', { input: 'x'.repeat(1024 ** 2) })).toMatchObject({ failed: false });
+  });
+
+  test('that is missing is reported as missing, once a closed folder has left the PATH', async ({ skip }) => {
+    skip(process.getuid?.() === 0, 'root ignores permissions');
+    const [closed, absent] = [join(folder.path, 'closed'), join(folder.path, 'absent')];
+    mkdirSync(closed, { mode: 0o600 });
+    const PATH = withoutClosedFolders(`${closed}:${closed}/bin:${absent}:/bin`);
+    expect(PATH).toBe(`${absent}:/bin`);
+    expect(await run('no-such-program', [], { env: { PATH } })).toMatchObject({ errno: 'ENOENT' });
+    expect((await shell('no-such-program', { env: { PATH } })).stderr).toContain('not found');
   });
 
   test('that cannot be started is reported with the reason', async () => {
