@@ -39,10 +39,12 @@ export function formatCheckTable(facts: CheckFacts, isVerified: boolean, notes: 
   );
   const title = isVerified && folded.length > 0 ? ['Checks', ...sumUpPassingDetails(facts)].join(' · ') : 'Details';
   const unrun = nameUnrunChecks(facts);
-  const details = [toTable(folded), toList(fold?.folded ?? []), ...notes].filter(Boolean);
+  // Only the checks that decide the verdict get a table. Two tables with one header would look like a mistake.
+  const [formatShown, formatFolded] = isVerified ? [toList, toTable] : [toTable, toList];
+  const details = [formatFolded(folded), toList(fold?.folded ?? []), ...notes].filter(Boolean);
   return [
     toList(listed),
-    toTable(shown),
+    formatShown(shown),
     unrun && `Checks ${unrun}.`,
     ...listNotableRows(facts.notableChanges).map(({ text }) => `This changes ${text}.`),
     ...(details.length > 0 ? [`<details><summary>${title}</summary>`, ...details, '</details>'] : []),

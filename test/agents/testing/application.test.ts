@@ -169,10 +169,7 @@ describe.skipIf(whyNoPostgres !== null)(whyNoPostgres ?? 'an application', () =>
   test('says that its database began empty', async () => {
     pc.personPushes(shop());
     const { emptyDb, body } = await work('echo a');
-    expect([emptyDb, body]).toEqual([
-      true,
-      expect.stringContaining('| data | The tests began with an empty database. |'),
-    ]);
+    expect([emptyDb, body]).toEqual([true, expect.stringContaining('\n- The tests began with an empty database.\n')]);
   });
 
   test('keeps a lent .env for the tests, and a job may still write its own', async () => {

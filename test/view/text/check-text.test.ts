@@ -44,6 +44,16 @@ test('a verified result folds what has passed, and shows a warning and a changed
   expect(folded).toContain('| `npm test` | 212 tests pass |');
 });
 
+test.each([true, false])(
+  'a result has one table, also with rows inside and outside the fold (verified: %s)',
+  (isVerified) => {
+    const checks = unpackChecks({ checks: [packCheck('npm test', isVerified ? 'passed' : 'failed')] });
+    const text = formatCheckTable({ checks, oldTests: 'pass', hasEmptyDatabase: true }, isVerified);
+    expect(text).toMatch(/empty database.*<details>.*No old test/s);
+    expect(text.match(/\| check \| result \|/g)).toHaveLength(1);
+  },
+);
+
 test('no more than ten rows show before the fold, and a failure is among them', () => {
   const { shown, folded, summary } = foldChecks([...rows(20, 'passed'), ...rows(1, 'failed'), ...rows(22, 'ci-only')]);
   expect([shown.length, shown[0]?.result, folded.length, summary]).toEqual([9, 'failed', 34, '34 more']);
