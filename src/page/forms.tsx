@@ -1,6 +1,7 @@
-import { useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { messageOf } from '../base/exit.ts';
 import type { RetryRequest, StatusJson, SubmitReplyJson } from '../peer/control/schemas/peer.ts';
+import { parsePullKey } from '../protocol/values/task-key.ts';
 import { isInParts } from '../view/parts.ts';
 import type { TaskJson } from '../view/task-json.ts';
 import { needsPermission } from '../view/text/permission-text.ts';
@@ -21,8 +22,13 @@ export function useAction() {
       (error) => setState({ text: messageOf(error), tone: 'act', isBusy: false }),
     );
   };
+  const element = useRef<HTMLParagraphElement>(null);
+  // On a phone, the end of a form may be out of sight.
+  useEffect(() => {
+    if (state.tone === 'act') element.current?.scrollIntoView({ block: 'nearest' });
+  }, [state]);
   const outcome = (
-    <p role="status" class={`outcome ${state.tone}`}>
+    <p ref={element} role="status" class={`outcome ${state.tone}`}>
       <Line text={state.text} />
     </p>
   );
@@ -147,6 +153,8 @@ export function TaskActions({ task, work }: { task: TaskJson; work: Work }) {
           Approve plan{remark && ' with my text'}
         </button>
       )}
+      {/* Scrolling to the form's end could move "Dismiss" under the finger that has tapped "Approve plan". */}
+      {awaitsApproval(task) && outcome}
       {label && (
         <label>
           {label}
@@ -160,7 +168,7 @@ export function TaskActions({ task, work }: { task: TaskJson; work: Work }) {
           </button>
         )}
         {(status === 'failed' || status === 'needs-answer' || !isEnded(task)) && (
-          <button type="button" class="plain" onClick={isEnded(task) ? dismiss : cancel}>
+          <button key={isEnded(task)} type="button" class="plain" onClick={isEnded(task) ? dismiss : cancel}>
             {isEnded(task) ? 'Dismiss' : 'Cancel task'}
           </button>
         )}
@@ -170,9 +178,17 @@ export function TaskActions({ task, work }: { task: TaskJson; work: Work }) {
           </button>
         )}
       </div>
-      {outcome}
+      {!awaitsApproval(task) && outcome}
     </form>
   );
+}
+
+function describeRestart(task: TaskJson | undefined): string {
+  const pull = task?.status === 'in-review' && parsePullKey(task.key) === null && task.result?.pullRequest;
+  if (pull)
+    return `This issue has the open pull request #${pull.number}. Starting again opens a second one. To change #${pull.number} instead, send a request in the earlier task.`;
+  const savedWork = task?.stoppedWorkUntil === undefined ? '' : ', which does not continue the saved work';
+  return `The task for this issue has already ended${task ? ` (${statusWord(task)})` : ''}. You can start a new one${savedWork}.`;
 }
 
 export function NewTask({ status: { tasks, watches } }: { status: StatusJson }) {
@@ -192,7 +208,7 @@ export function NewTask({ status: { tasks, watches } }: { status: StatusJson }) 
     const reply = await sendOnce(form, (requestId) => call('submit', { body: { ...fields, requestId, again } }));
     if (reply.type === 'existing' && reply.ended && issue.text !== '') {
       setEnded({ form, task: reply.task });
-      return `The task for this issue has already ended${reply.view ? ` (${statusWord(reply.view)})` : ''}. You can start a new one.`;
+      return describeRestart(reply.view);
     }
     lastRemark = { task: 'task' in reply ? reply.task : '', text: follow(reply, from) };
     for (const draft of [prompt, issue, plan]) draft.set('');

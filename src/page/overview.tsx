@@ -13,8 +13,9 @@ import { fixLabelOf } from '../view/text/checks/verdict-text.ts';
 import { rowOf } from '../view/text/merge/merge-table.ts';
 import { listQuotas, type QuotaText } from '../view/text/models/quota-text.ts';
 import { findEndedPart, parentTexts } from '../view/text/parts-text.ts';
-import { lostPeerText, peerActivity, slotsText, titlesByWorker } from '../view/text/peer-text.ts';
+import { lostPeerText, payersText, peerActivity, slotsText, titlesByWorker } from '../view/text/peer-text.ts';
 import { needsPermission } from '../view/text/permission-text.ts';
+import { nameAbsentPcs } from '../view/text/placement/wait-reason.ts';
 import { isUpForReview, listRowFacts, pullNameTexts, rowLabel, stateTexts } from '../view/text/status-label.ts';
 import { createNameLookup, failureText, type PeerNameLookup } from '../view/text/task-text.ts';
 import type { Tone } from '../view/text/tone.ts';
@@ -84,8 +85,11 @@ export function stateLineOf(work: Work, nameOf: PeerNameLookup): string {
   if (waitsFor === 'approval') return 'The plan is waiting for your approval.';
   if (work.parts && (isInParts(current) || current.result?.nothingToDo)) return parentTexts(work).join(' · ');
   if (waitsFor === null && status === 'cancelled') return failureText(current) ?? '';
+  const absentPcs = nameAbsentPcs(current);
   const progress = waitsFor === 'agent' && current.progress?.text;
-  return [...pullNameTexts(work), ...stateTexts(work, nameOf, nowMs()), progress].filter(Boolean).join(' · ');
+  return [...pullNameTexts(work), absentPcs && `needs ${absentPcs}`, ...stateTexts(work, nameOf, nowMs()), progress]
+    .filter(Boolean)
+    .join(' · ');
 }
 
 /** Leaves out what the badge says. A fact such as "conflict waits in line" keeps its other words. */
@@ -233,6 +237,7 @@ export function WorkList({ status, groups, isFiltered, news, openId, children }:
 function PeerCard({ peer, titles: [title, ...otherTitles] }: { peer: PeerJson; titles: readonly string[] }) {
   const { text, tone } = peerActivity(peer, title, nowMs());
   const limit = cannotTestText(peer);
+  const payers = payersText(peer);
   return (
     <p class="card">
       <strong>{peer.name}</strong>
@@ -249,6 +254,7 @@ function PeerCard({ peer, titles: [title, ...otherTitles] }: { peer: PeerJson; t
         ))}
         <span>{slotsText(peer)} in use</span>
       </span>
+      {payers !== null && <span class="facts">Paid by {payers}</span>}
       {listQuotas(peer, nowMs()).map((quota) => (
         <Quota key={quota.agent} quota={quota} />
       ))}

@@ -6,6 +6,7 @@ import { isLockFile } from '../base/lock-files.ts';
 import type { RouteReply } from '../peer/control/routes.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 import { shortTaskId } from '../protocol/values/short-ids.ts';
+import { listUnsettledSteps } from '../view/concerns/unsettled-steps.ts';
 import { reportOn } from '../view/report/report.ts';
 import { messageTitles, type ReportRow, withoutRepeatedLabels } from '../view/report/row.ts';
 import { latestShownNumberOf } from '../view/task/attempts.ts';
@@ -16,7 +17,14 @@ import { needsPermission, permissionHint } from '../view/text/permission-text.ts
 import { adviseOnWait } from '../view/text/placement/wait-reason.ts';
 import { placeInLineText } from '../view/text/review-text.ts';
 import { isUpForReview } from '../view/text/status-label.ts';
-import { isEnded, type PeerNameLookup, pullStateOrUnknownText, stepStatusWord } from '../view/text/task-text.ts';
+import { referenceOf } from '../view/text/task-name.ts';
+import {
+  isEnded,
+  type PeerNameLookup,
+  pullStateOrUnknownText,
+  stepStatusWord,
+  stoppedWorkText,
+} from '../view/text/task-text.ts';
 import { descriptionOf, findOpeningStep, lastChangeTimeOf, lastMessageOf, summaryOf, type Work } from '../view/work.ts';
 import { call, canAct } from './api.ts';
 import { Remark, TaskActions } from './forms.tsx';
@@ -36,13 +44,14 @@ export function WorkPage({ work, parent, nameOf, isConnected }: WorkPageProps) {
   const { origin, current, steps, status, published, pull } = work;
   const isAsking = status === 'needs-answer';
   const report = Map.groupBy(reportOn({ work }, nameOf, nowMs()), ({ topic }) => topic);
+  const stoppedWork = stoppedWorkText(current);
   // A plan saves its conversation, but changes no file.
-  const changed = commitOf(current) && current.plan === undefined ? current : published;
-  const commit = changed && commitOf(changed);
+  const changed = (stoppedWork ?? commitOf(current)) && current.plan === undefined ? current : published;
+  const hasDiff = changed && (status === 'cancelled' ? stoppedWork : commitOf(changed));
   const [description, setDescription] = useState<Description>();
   // The checks below have the verdict, and the button has the number.
   const stateLine = isUpForReview(work) && pull ? describeWait(work, pull) : stateLineOf(work, nameOf);
-  const waitAdvice = adviseOnWait(current, shortTaskId(current.id));
+  const advice = stoppedWork ?? adviseOnWait(current, referenceOf(current));
   return (
     <>
       <h2 tabIndex={-1}>
@@ -67,9 +76,9 @@ export function WorkPage({ work, parent, nameOf, isConnected }: WorkPageProps) {
         </p>
       )}
       <p class={status === 'working' ? 'clipped' : ''}>{!isAsking && <Line text={stateLine} />}</p>
-      {waitAdvice && (
+      {advice && (
         <p>
-          <Line text={waitAdvice} />
+          <Line text={advice} />
         </p>
       )}
       {work.parts && <PartList parent={work} nameOf={nameOf} />}
@@ -93,7 +102,7 @@ export function WorkPage({ work, parent, nameOf, isConnected }: WorkPageProps) {
           <Rows rows={report.get('evidence')} />
         </section>
       )}
-      {commit && status !== 'cancelled' && (
+      {hasDiff && (
         <Fold title={titleOfChanges(work, changed)} isOpen={status === 'in-review'}>
           <Diff key={work.head?.commit} task={changed} isConnected={isConnected} onDescription={setDescription} />
         </Fold>
@@ -139,6 +148,12 @@ const AgentText = ({ title, ...prose }: { title: string } & Parameters<typeof Pr
   </section>
 );
 
+/** Returns the requests that an agent has only replied to since its last change, newest first. */
+const listReplies = ({ steps }: Work): readonly TaskJson[] =>
+  listUnsettledSteps(steps)
+    .flatMap(({ step, cause }) => (cause === 'no-commit' && step.continues && step.result && step.summary ? step : []))
+    .toReversed();
+
 type Description = RouteReply<'diff'>['description'];
 
 /** The report has only the beginning of a description. The whole one, with its pictures, comes with the diff. */
@@ -147,9 +162,12 @@ function Messages({ work, rows, description }: { work: Work; rows: readonly Repo
   // On somebody else's pull request, the agent's own change is the news, so it stays first.
   const missing =
     whole && work.published && !rows.some(({ label }) => label === 'summary') ? [{ label: 'summary', text: '' }] : [];
-  const cards = [...rows, ...missing].map(({ label, text }) => (
+  const replies = listReplies(work).flatMap(({ summary = '' }) =>
+    rows.some(({ text }) => text === summary) ? [] : { label: 'The agent replied, and changed no code', text: summary },
+  );
+  const cards = [...replies, ...rows, ...missing].map(({ label, text }) => (
     <AgentText
-      key={label}
+      key={label === 'summary' ? label : text}
       title={messageTitles[label] ?? label}
       {...(label === 'summary' ? (whole ?? { text, pictures: {} }) : { text })}
     />
@@ -175,7 +193,7 @@ function Step({ step, work, nameOf }: { step: TaskJson; work: Work; nameOf: Peer
   const isShownAbove = step.result
     ? step === findOpeningStep(work)
       ? [descriptionOf(work), lastMessageOf(work)].includes(text ?? undefined)
-      : text === summaryOf(work)
+      : text === summaryOf(work) || listReplies(work).includes(step)
     : isCurrent && work.waitsFor !== null;
   const facts = [
     stepStatusWord(step),

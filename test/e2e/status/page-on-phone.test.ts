@@ -7,16 +7,20 @@ import type { AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { StatusJson } from '../../../src/peer/control/schemas/peer.ts';
+import type { PeerJson } from '../../../src/view/peer-json.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { makeBareRepository } from '../../support/git/repository.ts';
 import { Mesh, type PeerProcess } from '../../support/mesh.ts';
 import { issueCertificate } from '../../support/system/certificate.ts';
 import { morningStatus } from '../../view/morning.ts';
+import { followUp, pushed, step } from '../../view/steps.ts';
 import { launchBrowser, phone, program, signIn } from './browser.ts';
 
 const agent = `case "$(cat)" in
   *'Shout it'*) echo SHOUTED >> greet.js; echo 'How loud?'; exit 10 ;;
   *'Make a package'*) echo 'I will add __init__.py and **one** test of 60*60*24 to src/**/*.js and test/**/*.js.' ;;
+  *'Work long'*) echo HALF > greet.js; echo 'Half done'; sleep 300 ;;
   *'Print much'*) yes "$(printf '%0999d' 0)" | head -n 200; echo 'The last line'; sleep 300 ;;
   *) echo Hello > greet.js; echo new > added.txt; rm old.txt; echo 'It greets.' ;;
 esac`;
@@ -64,6 +68,19 @@ const submit = async (prompt: string, ...flags: readonly string[]): Promise<stri
   (await peer.json<{ id: string }>(['submit', '--prompt', prompt, '--repo', repo, ...flags])).id;
 
 const show = (page: Page, path: string) => page.goto(new URL(`/#${path}`, page.url()).href);
+const asks = { state: 'failed', question: 'May I go on?' } as const;
+
+/** Opens the first of these tasks, which stand in for the mesh's own. */
+async function openTask(tasks: readonly TaskJson[]): Promise<Page> {
+  const page = await openPage();
+  await page.route(/\/api\/cluster\/status\?/, async (route) =>
+    route.fulfill({ json: { ...(await (await route.fetch()).json()), tasks } }),
+  );
+  await show(page, `/tasks/${tasks[0]?.id}`);
+  await page.reload();
+  return page;
+}
+
 const tap = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click();
 
 describe.skipIf(program === null)('the page on a phone, in Chromium if it is on the PATH', () => {
@@ -80,7 +97,7 @@ describe.skipIf(program === null)('the page on a phone, in Chromium if it is on 
     await page.reload();
     await page.route(/\/api\/tasks\?/, (route) => route.fetch().then(() => route.abort()), { times: 1 });
     await tap(page, 'Start task');
-    await page.getByText('no connection to the PC').waitFor();
+    await page.getByText('The PC did not answer. Try again.').waitFor();
     await tap(page, 'Start task');
     await page.getByText('This task was already submitted.').waitFor();
     await page.getByRole('button', { name: 'Approve plan' }).waitFor();
@@ -108,13 +125,16 @@ describe.skipIf(program === null)('the page on a phone, in Chromium if it is on 
     expect(new URL(page.url()).hash).toBe('#/');
   });
 
-  it('says that the task of an issue has ended, and starts it again', async () => {
+  it.each([
+    ['has already ended (cancelled)', { state: 'cancelled', status: 'cancelled', result: null }],
+    ['Starting again opens a second one', { status: 'in-review' }],
+  ])('says "%s" before it starts an issue again', async (text, end) => {
     const page = await openPage();
     const [view = expect.unreachable()] = morningStatus(Date.now()).tasks;
     const bodies: object[] = [];
     await page.route(/\/api\/tasks\?/, (route) => {
       const isFirst = bodies.push(route.request().postDataJSON()) === 1;
-      const ended = { ...view, state: 'cancelled', status: 'cancelled', result: null };
+      const ended = { ...view, ...end };
       return route.fulfill({
         json: { type: isFirst ? 'existing' : 'submitted', task: view.id, ended: true, view: ended },
       });
@@ -123,7 +143,7 @@ describe.skipIf(program === null)('the page on a phone, in Chromium if it is on 
     await page.getByLabel('Repository').fill('acme/shop');
     await page.getByLabel('Or the number of an issue').fill('7');
     await tap(page, 'Start task');
-    await page.getByText('has already ended (cancelled)').waitFor();
+    await page.getByText(text).waitFor();
     await tap(page, 'Start again');
     await page.waitForURL(/#\/tasks\//);
     expect(bodies).toMatchObject([{ again: false }, { issue: '7', again: true }]);
@@ -142,7 +162,7 @@ describe.skipIf(program === null)('the page on a phone, in Chromium if it is on 
     await page.getByLabel('Request more changes').fill('Shout it');
     await page.route(/\/retry\?/, (route) => route.fetch().then(() => route.abort()), { times: 1 });
     await tap(page, 'Send request');
-    await page.getByText('no connection to the PC').waitFor();
+    await page.getByText('The PC did not answer. Try again.').waitFor();
     // The text is still there, and must not answer the question that it has led to.
     await tap(page, 'Send answer');
     await expect.poll(() => page.getByLabel('Your answer').inputValue()).toBe('');
@@ -175,6 +195,93 @@ describe.skipIf(program === null)('the page on a phone, in Chromium if it is on 
     expect(await page.getByRole('alert').count()).toBe(0);
   });
 
+  it('no longer says "no connection" once the connection is back', async () => {
+    const page = await openPage();
+    await show(page, '/new');
+    await page.getByLabel('Repository').fill(repo);
+    await page.getByLabel('What should the agent do?').fill('Greet');
+    await page.route(/\/api\//, (route) => route.abort());
+    proxy.closeAllConnections();
+    await page.getByRole('alert').waitFor();
+    await tap(page, 'Start task');
+    await page.locator('.outcome.act').waitFor();
+    await page.unrouteAll();
+    await page.getByRole('alert').waitFor({ state: 'detached' });
+    expect(await page.locator('body').innerText()).not.toMatch(/no connection/i);
+  });
+
+  it('shows a refused approval beside its button', async () => {
+    const plan = step('Plan it', 1, { ...asks, plan: '- One more point\n'.repeat(40) });
+    const page = await openTask([plan]);
+    await page.route(/\/retry\?/, (route) =>
+      route.fulfill({ json: { type: 'refused', reason: 'It has a new plan.' } }),
+    );
+    await page.getByRole('button', { name: 'Approve plan' }).evaluate((button) => button.scrollIntoView(false));
+    await tap(page, 'Approve plan');
+    const refusal = page.getByText('It has a new plan.');
+    await expect.poll(() => refusal.evaluate((text) => text.getBoundingClientRect().bottom)).toBeLessThan(phone.height);
+    // A second tap must not find this button.
+    expect((await page.getByRole('button', { name: 'Dismiss' }).boundingBox())?.y).toBeGreaterThan(phone.height);
+  });
+
+  it('does not take the second tap on "Approve plan" for "Cancel task"', async () => {
+    const tasks = [step('Plan it', 1, { ...asks, plan: 'Greet.' })];
+    const page = await openTask(tasks);
+    const dialogs: string[] = [];
+    page.on('dialog', (dialog) => void dialog.dismiss().then(() => dialogs.push(dialog.message())));
+    await page.getByRole('button', { name: 'Dismiss' }).click({ trial: true });
+    // No time passes for the page's styles between the two taps.
+    const session = await page.context().newCDPSession(page);
+    await session.send('Animation.setPlaybackRate', { playbackRate: 0 });
+    tasks[0] = step('Plan it', 1);
+    await page.evaluate('document.dispatchEvent(new Event("visibilitychange"))');
+    const cancel = page.getByRole('button', { name: 'Cancel task' });
+    await cancel.click({ force: true });
+    await session.send('Animation.setPlaybackRate', { playbackRate: 1 });
+    expect(dialogs).toEqual([]);
+    await cancel.click();
+    await expect.poll(() => dialogs).toEqual([expect.stringContaining('Cancel this task?')]);
+  });
+
+  it('shows a reply without code above the description, and only there', async () => {
+    const { result } = pushed(1, true);
+    const reply = { state: 'done', result: { ...result, verified: null }, summary: 'Cents are right.' } as const;
+    const page = await openTask([
+      step('Round prices', 1, { ...pushed(1, true), summary: 'It rounds.' }),
+      followUp('review:1', 2, reply),
+    ]);
+    const cards = page.getByRole('region', { name: 'Description' }).locator('.prose');
+    await cards.first().waitFor();
+    expect(await cards.allInnerTexts()).toEqual(['Cents are right.', 'It rounds.']);
+    await page.locator('summary:has(.step)').last().click();
+    await page.getByText('No agent has started.').waitFor();
+    expect(await page.getByText('Cents are right.').count()).toBe(1);
+  });
+
+  it('shows the saved work of a cancelled task', async () => {
+    const [page, id] = await Promise.all([openPage(), submit('Work long')]);
+    await show(page, `/tasks/${id}`);
+    await page.getByRole('region', { name: 'Log' }).getByText('Half done').waitFor();
+    await peer.cancel(id);
+    await page.getByText(/The work is saved until.*peer checkout/).waitFor();
+    await page.getByText('Unpublished work').click();
+    await page.getByText('+HALF').waitFor();
+  });
+
+  it('says who pays on each PC', async () => {
+    const page = await openPage();
+    await page.route(/\/api\/(?:cluster\/status|peers)\?/, async (route) => {
+      const status: StatusJson = await (await route.fetch()).json();
+      const agentsOf = ({ name, agents }: PeerJson) =>
+        agents.map((agent) => ({ ...agent, paidBy: name === 'desktop' ? 'subscription' : 'api-key' }));
+      await route.fulfill({ json: { ...status, peers: status.peers.map((pc) => ({ ...pc, agents: agentsOf(pc) })) } });
+    });
+    await page.reload();
+    await page.locator('p.card', { hasText: /^desktop.*Paid by subscription/ }).waitFor();
+    await page.locator('p.card', { hasText: /^laptop.*Paid by API key/ }).waitFor();
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+  });
+
   it('gives no count for a file that is cut off', async () => {
     const [page, id] = await Promise.all([openPage(), submit('Greet at length')]);
     const diff = 'diff --git a/big.js b/big.js\n--- a/big.js\n+++ b/big.js\n@@ -0,0 +1,9000 @@\n+one\n';
@@ -185,11 +292,13 @@ describe.skipIf(program === null)('the page on a phone, in Chromium if it is on 
   });
 
   // This test stops a PC, so it comes last.
-  it('says that a log is cut, and names the PC that does not answer', async () => {
+  it('says that a log is cut, and names the PC that does not answer and that the task needs', async () => {
     const [page, id] = await Promise.all([openPage(), submit('Print much', '--requires', 'printing')]);
     await show(page, `/tasks/${id}`);
     await page.getByText('This is the end of a long log.').waitFor();
     await mesh.peer('laptop').end('SIGKILL');
     await page.getByText('the log is on laptop, which did not answer').waitFor();
+    await page.locator('main > p', { hasText: 'Start the peer on laptop, which offers printing.' }).waitFor();
+    expect(await page.locator('nav a', { hasText: 'Print much' }).textContent()).toContain('needs laptop');
   });
 });

@@ -96,29 +96,37 @@ export function describeRefusal(task: TaskJson): string | null {
   return said === null ? null : `the model's API keeps refusing this task (${sanitizeLine(said)})`;
 }
 
-/** Says what a person can do about a refusal, or the causes that `findAgentWait` returns. `id` stands in the commands. */
+/** Names the PCs that offer what the task requires, if all of them are off. */
+export const nameAbsentPcs = ({ waiting }: TaskJson): string | null =>
+  waiting?.type === 'declined' && waiting.absentPcs ? joinWords(waiting.absentPcs.map(sanitizeName), 'or') : null;
+
+/**
+ * Says what a person can do about PCs that are off, a refusal, or the causes that `findAgentWait` returns. `id` stands in
+ * the commands.
+ */
 export function adviseOnWait(task: TaskJson, id: string): string | null {
   const { waiting } = task;
+  if (waiting?.type === 'unreachable') return adviseOnAbsentElectors(id, waiting, task.electors);
   const formatRetry = (model: string): string => `run \`peer retry ${id} --model ${model}\``;
   if (findCurrentRefusal(task) !== null)
     return `The task keeps trying. If the provider reports no outage, fix the cause, or ${formatRetry('NAME')}.`;
-  return (
-    findAgentWait(waiting)
-      ?.causes.map((cause) => adviseOnAgentWait(cause, formatRetry))
-      .join(' ') ?? null
-  );
+  const agentWait = findAgentWait(waiting);
+  if (agentWait !== null) return agentWait.causes.map((cause) => adviseOnAgentWait(cause, formatRetry)).join(' ');
+  const [why, absentPcs] = [waiting?.declined[0]?.why, nameAbsentPcs(task)];
+  if (why?.code !== 'requires' || absentPcs === null) return null;
+  return `Start the peer on ${absentPcs}, which offers ${joinWords(why.missing, 'and')}.`;
 }
 
 /** Explains why a task is waiting and how to fix it. Returns null if it is not waiting. */
 export function explainWait(task: TaskJson): string | null {
-  const { repository, requires, waiting, electors } = task;
+  const { repository, requires, waiting } = task;
   const id = referenceOf(task);
   const advice = adviseOnWait(task, id);
   const refusal = describeRefusal(task);
   if (refusal !== null && waiting?.type !== 'unreachable') return `${refusal}. ${advice}`;
   if (waiting === null) return null;
   const reason = formatWaitReason(waiting);
-  if (waiting.type === 'unreachable') return `${reason}. ${adviseOnAbsentElectors(id, waiting, electors)}`;
+  if (waiting.type === 'unreachable') return `${reason}. ${advice}`;
   // The groups of declining PCs are sorted by the number of missing specialties, in ascending order. If even the first
   // group lacks a specialty, no PC offers all that the task requires.
   const why = waiting.declined[0]?.why;
@@ -126,8 +134,6 @@ export function explainWait(task: TaskJson): string | null {
     return `${reason}. If that PC is asleep or off, its claim expires after ${defaultTiming.claimTtlMs / 60_000} minutes.`;
   if (advice !== null) return `${reason}. ${advice}`;
   if (why?.code !== 'requires') return reason;
-  if (waiting.absentPcs)
-    return `${reason}. Start the peer on ${joinWords(waiting.absentPcs.map(sanitizeName), 'or')}, which offers ${joinWords(why.missing, 'and')}.`;
   if (why.isByWatch)
     return `${reason}. ${beginStartAdvice(why.missing)} a peer that offers ${joinWords(why.missing, 'and')}, or run \`peer watch --repo ${sanitizeLine(repository)} --no-requires\`.`;
   return `${reason}. ${adviseOnSpecialties(id, requires, why.missing)}`;
