@@ -45,13 +45,21 @@ describe.each(Object.entries(inject('claudePaths')))('Claude Code %s', (_, path)
       expect(usages().at(-1)).toMatchObject({ outputTokens: 60, costUsd: null });
     });
 
-    test('continues a session that was started with a key, with the specialist’s prompt as it is now', async () => {
+    test('continues a session, with the specialist’s prompt as it is now', async () => {
       const url = await start(conversation([done, done]));
       const withPrompt = (prompt: string) => ({ specialist: { prompt } });
-      await bench.run(realExecutor(url, { ANTHROPIC_API_KEY: 'a key' }, path), withPrompt('Be brief.'));
+      await bench.run(realExecutor(url, {}, path), withPrompt('Be brief.'));
       await bench.run(realExecutor(url, {}, path), { followUp: 'Go on now.', ...withPrompt('Be thorough.') });
       expect(talk().map(({ turnsSoFar }) => turnsSoFar)).toEqual([0, 1]);
       expect(talk().map(({ system }) => /Be \w+\./.exec(system)?.[0])).toEqual(['Be brief.', 'Be thorough.']);
+    });
+
+    test('goes on with work that was started with a key, in a new conversation if the CLI refuses the old one', async () => {
+      const url = await start(conversation([done, done]));
+      await bench.run(realExecutor(url, { ANTHROPIC_API_KEY: 'a key' }, path));
+      const outcome = await bench.run(realExecutor(url, {}, path), { followUp: 'Go on now.' });
+      expect([outcome.type, talk().length]).toEqual(['finished', 2]);
+      expect(JSON.stringify(talk().at(-1)?.messages)).toMatch(/Please add b\.txt.*Go on now/);
     });
 
     test('that is used up makes it unavailable until the reset', async () => {
