@@ -11,6 +11,7 @@ import { isHeld, mayHideFailure } from './concerns/holds.ts';
 import { withKeptRemovals } from './concerns/kept-removals.ts';
 import type { MergeReasonType } from './merge-reason.ts';
 import { findParts, isInParts, type PartWith } from './parts.ts';
+import { shownResultOf } from './report/shown-result.ts';
 import { findCurrentRefusal } from './task/api-refusals.ts';
 import { endTypeOf } from './task/end-type.ts';
 import type { Status } from './task/statuses.ts';
@@ -129,8 +130,7 @@ export const findAskingTask = ({ status, current }: Work): string | null =>
 
 /** What the whole change does. The message of a follow-up is only about its own commits. */
 export const descriptionOf = (work: Work): string | undefined =>
-  work.steps.findLast(({ result }) => result?.details?.description)?.result?.details?.description ??
-  findOpeningStep(work)?.summary;
+  work.steps.map((step) => shownResultOf(step)?.description).findLast(Boolean) ?? findOpeningStep(work)?.summary;
 
 /**
  * What the agent said about the newest change that a person asked for, or else its answer. A step that only replies has
@@ -151,12 +151,12 @@ export function summaryOf({ steps, current, origin }: Work): string | undefined 
 
 /** Returns the last message of the agent that has opened the pull request, unless the description has it. */
 export function lastMessageOf(work: Work): string | undefined {
-  const { summary = '', result } = findOpeningStep(work) ?? {};
-  const description = result?.details?.description;
+  const step = findOpeningStep(work);
+  const [summary, description] = [step?.summary ?? '', shownResultOf(step)?.description];
   if (description === undefined) return undefined;
   // Without a pull request, the summary begins with the description.
   const rest = summary.startsWith(description) ? summary.slice(description.length) : '';
-  const message = (result?.pullRequest ? summary : rest).trim();
+  const message = (step?.result?.pullRequest ? summary : rest).trim();
   return description.includes(message) ? undefined : message;
 }
 

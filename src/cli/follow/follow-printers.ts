@@ -137,7 +137,7 @@ export function createTextPrinter(context: Context): TaskPrinter {
  * same. `peer task` shows both.
  */
 function withOneMessage(task: TaskJson): TaskJson {
-  const description = task.result?.pullRequest === null ? task.result.details?.description : undefined;
+  const description = task.result?.pullRequest === null ? shownResultOf(task)?.description : undefined;
   return description === undefined ? task : { ...task, summary: description };
 }
 

@@ -2,6 +2,7 @@
 
 import { isLockFile } from '../../base/lock-files.ts';
 import { isChangeLog } from '../../git/workspace/merging/change-log.ts';
+import { shownResultOf } from '../../view/report/shown-result.ts';
 import type { Work } from '../../view/work.ts';
 
 export interface Overlap {
@@ -11,7 +12,7 @@ export interface Overlap {
 
 /** A result names only its first files. */
 const listChangedPaths = ({ steps }: Work): readonly string[] =>
-  steps.flatMap(({ result }) => result?.details?.changedFiles ?? []).at(-1)?.paths ?? [];
+  steps.flatMap((step) => shownResultOf(step)?.changedFiles ?? []).at(-1)?.paths ?? [];
 
 /** Leaves out change logs and lock files, which most changes share. */
 export function listOverlaps(own: Work, pieces: readonly Work[]): readonly Overlap[] {

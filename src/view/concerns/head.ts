@@ -4,6 +4,7 @@ import type { SettingsNotes } from '../../protocol/result-details.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import { findHoldCause, type HoldCause } from '../../protocol/watching/merging.ts';
+import { shownResultOf } from '../report/shown-result.ts';
 import type { TaskJson } from '../task-json.ts';
 import { type HeadChecks, maxVainTries, traceChecks } from './objections.ts';
 
@@ -64,6 +65,6 @@ export const hasWaitedInVain = ({ wait, objections }: Head): boolean =>
 
 /** Returns the settings notes of the head's result, with only those commands that are still awaited. */
 export function settingsNotesOf({ checkedBy, wait }: Head): SettingsNotes {
-  const notes = checkedBy?.result?.details?.settings ?? {};
+  const notes = shownResultOf(checkedBy)?.settings ?? {};
   return { ...notes, awaited: notes.awaited?.filter(({ id }) => wait?.commands.includes(id)) ?? [] };
 }

@@ -31,7 +31,7 @@ export function reportOn(subject: Subject, nameOf: PeerNameLookup, nowMs: number
   const task = withHeadOf(work, subject.step === undefined ? subject.work.current : subject.step);
   const isAboutWork = work !== null && (step === undefined || (step.id === work.origin.id && step.result !== null));
   const summary = isAboutWork ? listSummary(work) : message('summary', task.result && task.summary);
-  const lastWords = shownResultOf(isAboutWork ? work.published : task)?.details?.lastWords;
+  const lastWords = shownResultOf(isAboutWork ? work.published : task)?.lastWords;
   const stillFails = work?.head ? isBad(work.head) : true;
   const findings = [
     ...message('last words', stillFails && lastWords, 'act'),
@@ -84,15 +84,15 @@ function listEvidence(task: TaskJson, work: Work | null): readonly ReportRow[] {
   const oldFailures = result?.oldFailures &&
     hasConcern(concerns, 'old-failures') && { ...result.oldFailures, names: [] };
   const facts = { ...result, ...(oldFailures && { oldFailures }), proof: result?.proof ?? (work && proofOf(work)) };
-  const settings = (!hasNewerCommits(checked) && result?.details?.settings) || {};
+  const settings = (!hasNewerCommits(checked) && result?.settings) || {};
   const checks = hasNewerCommits(checked) ? foldEarlierChecks(listCheckRows(facts)) : listCheckRows(facts);
   return [
     ...(work?.head ? listHeadRows(work, work.head, checks, facts) : checks),
     ...concerns.flatMap(({ level, key, text }) => evidence(level, text, concernLabels[key]?.tone ?? 'warn')),
     ...evidence('settings', !settings.awaited && borrowedCommandText(settings, task.repository), 'note'),
     ...listSettingsTexts(settings, result?.checks).flatMap((text) => evidence('settings', text, 'note')),
-    ...listNotableRows(work ? notableChangesOf(work) : result?.details?.notableChanges),
-    ...terminal('files', !hasNewerCommits(checked) && describeFiles(result?.details?.changedFiles)),
+    ...listNotableRows(work ? notableChangesOf(work) : result?.notableChanges),
+    ...terminal('files', !hasNewerCommits(checked) && describeFiles(result?.changedFiles)),
   ];
 }
 

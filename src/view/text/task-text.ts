@@ -14,6 +14,7 @@ import { formatUsd } from '../../protocol/values/money.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { awaitsAuthorCode } from '../../protocol/watching/merging.ts';
 import { isInParts } from '../parts.ts';
+import { shownResultOf } from '../report/shown-result.ts';
 import { type Attempt, hasMovedWork, isAboutBusyRefusal, ordinalOf, wasRefusedBeforeStart } from '../task/attempts.ts';
 import type { PullJson, TaskJson } from '../task-json.ts';
 import { borrowedCommandText, onPcText } from './checks/settings-text.ts';
@@ -233,7 +234,7 @@ function describeProblem({ details, pullRequest }: NonNullable<TaskJson['result'
 /** No change of the repository helps a PC on which a check fails that passes elsewhere. */
 function describeWayOut(task: TaskJson, problem: TestProblem): string {
   const { repository, result } = task;
-  const notes = result?.details?.settings ?? {};
+  const notes = shownResultOf(task)?.settings ?? {};
   // The report has that advice in a row of its own.
   if (problem.code === awaitsAuthorCode) return '';
   if (result?.isFromUnfitPc)

@@ -1,10 +1,12 @@
 /** The words for work that waits for another PC to run its test command. A forge may be public, so its texts name no PC. */
+
 import { quoteIfNeeded, sanitizeName } from '../../../base/console-text.ts';
 import { inlineCode } from '../../../base/lines.ts';
 import { configSetCommand } from '../../../base/user-input/config-command.ts';
 import { findCauseRow } from '../../../protocol/check-causes.ts';
 import type { SettingsNotes } from '../../../protocol/result-details.ts';
 import { maxVainTries, type Objection } from '../../concerns/objections.ts';
+import { shownResultOf } from '../../report/shown-result.ts';
 import { joinWords } from '../cause-text.ts';
 import { type Audience, onPcText } from './settings-text.ts';
 
@@ -20,8 +22,8 @@ const describeCause = ({ cause }: Awaited): string =>
   'it does not work there, even without the change';
 
 function nameOf(objection: Objection): string {
-  const { result, electors } = objection.step;
-  const { pc, awaited = [] } = result?.details?.settings ?? {};
+  const { electors } = objection.step;
+  const { pc, awaited = [] } = shownResultOf(objection.step)?.settings ?? {};
   // The result of an older release does not name its PC.
   const name =
     objection.type === 'rejection'
