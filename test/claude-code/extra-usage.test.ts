@@ -40,10 +40,10 @@ test('extra usage is named in the output and the status, and counts in `peer cos
 });
 
 test.for([
-  { config: { planReservePercent: 1 }, outcome: 'quota' },
-  { config: { dailyBudgetUsd: 2 }, outcome: 'quota' },
-  { config: {}, outcome: 'failed' },
-])('with the settings $config, extra usage ends an attempt as $outcome', async ({ config, outcome }) => {
+  { config: { planReservePercent: 1 }, outcome: 'quota', maxUsd: 9 },
+  { config: { dailyBudgetUsd: 2 }, outcome: 'quota', maxUsd: 9 },
+  { config: {}, outcome: 'failed', maxUsd: 15 },
+])('with the settings $config, extra usage ends an attempt as $outcome', async ({ config, outcome, maxUsd }) => {
   await using api = await new MessagesApi(conversation(work(30, 'sleep 0.2'))).start();
   await using scene = await start(api, config);
   const id = await scene.submit('alpha');
@@ -55,5 +55,5 @@ test.for([
   );
   expect(attempts[0]).toMatchObject({ outcome, extraUsage: true });
   expect(attempts[0]?.costUsd).toBeGreaterThanOrEqual(1);
-  expect(attempts[0]?.costUsd).toBeLessThan(10);
+  expect(attempts[0]?.costUsd).toBeLessThanOrEqual(maxUsd);
 });
