@@ -57,7 +57,7 @@ it.each([
   [published, 'it has an open pull request: merge or close that'],
   [endedWith('merged'), 'its work was merged, and needs nobody'],
   [endedWith('closed'), 'its work was turned down, and needs nobody'],
-  [inFolder, 'merge or delete its branch, peer/x'],
+  [inFolder, 'its result is the branch peer/x: merge or delete that'],
 ])('a task that ends in another way says so', async (view, why) => {
   service.change(view);
   expect(await world.run(['dismiss', idOf(view)])).toBe(2);

@@ -186,7 +186,7 @@ function findDismissRefusal({ status, pruned, retriedAs, result, repository }: T
         : `it goes on as ${successorId}: \`peer dismiss ${successorId}\``;
     case 'in-review':
       if (result?.pullRequest) return 'it has an open pull request: merge or close that';
-      return repository.startsWith('/') ? `merge or delete its branch, ${result?.branch}` : null;
+      return repository.startsWith('/') ? `its result is the branch ${result?.branch}: merge or delete that` : null;
   }
 }
 
