@@ -69,8 +69,9 @@ test('after two repairs, the next one needs a comment or a push by a person', ()
 test('repairs without an agent count towards no limit', () =>
   play(
     async (morning) => {
-      for (let count = 0; count < 21; count += 1) await moveMain(morning, 6);
-      expect(morning.cost).toMatchObject({ agents: 0, pushes: 3 * 21, comments: 0 });
+      for (let count = 0; count < 21; count += 1) await moveMain(morning, 2);
+      // The oldest pull request follows each move, and the other two only the first.
+      expect(morning.cost).toMatchObject({ agents: 0, pushes: 21 + 2, comments: 0 });
     },
     { overlap: 'change-log' },
   ));

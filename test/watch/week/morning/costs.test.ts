@@ -56,3 +56,12 @@ test.each(seeds)('restarts and lost requests do not raise those bounds in mornin
   expect((await costOf('merges by hand', count, settings, seed)).agents).toBeLessThanOrEqual(3 * count);
   expect((await costOf('approves all at once', count, settings, seed)).pushes).toBe(count - 1);
 });
+
+test.each(isLongRun ? [8, 15] : [8])(
+  '%i pull requests that share a change log cost at most two pushes each if Anna merges one after the other',
+  async (count) => {
+    const cost = await costOf('merges in order', count, { overlap: 'change-log' });
+    expect(cost.agents).toBe(0);
+    expect(cost.pushes).toBeLessThanOrEqual(2 * count);
+  },
+);

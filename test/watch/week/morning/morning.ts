@@ -89,6 +89,15 @@ export const habits = {
       if (world.forge.canMerge(pull)) world.person.end(pull, 'merges');
     }
   },
+  /** She merges the oldest pull request as soon as she can, after reading it for eight minutes. */
+  'merges in order': async (morning) => {
+    const { forge, person } = morning.world;
+    for (const pull of morning.pulls) {
+      await morning.pass(8 * minuteMs);
+      await morning.pass(hourMs, () => forge.canMerge(pull));
+      person.end(pull, 'merges');
+    }
+  },
   /** For two hours, she pushes a conflicting commit every eight minutes. Then she approves. */
   'keeps pushing to main': async (morning) => {
     for (let count = 0; count < 15; count += 1) {

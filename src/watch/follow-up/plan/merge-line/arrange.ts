@@ -26,8 +26,8 @@ export interface NeededRepair {
   readonly isFirst?: boolean;
   /** Whether a person has been active on the pull request since the conflict appeared. */
   readonly isAwaited?: boolean;
-  /** Set if the repair needs no agent, so that repeating it after another merge costs no money. */
-  readonly isRoutine?: true;
+  /** Whether the repair needs no agent, and is the first of any kind since a person was last active. */
+  readonly isRoutine?: boolean;
 }
 
 export type RepairProgress =

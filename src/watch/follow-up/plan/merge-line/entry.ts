@@ -82,11 +82,7 @@ function* findRepairProgress(input: PlanInput): Rule<RepairProgress | undefined>
   if (open !== undefined || isConflictRepair({ key: findFreshAction(input) ?? '' }))
     return { stage: 'started', since: open?.createdAt ?? now };
   const needed = yield* findNeededRepair(input);
-  if (needed !== null && needed !== 'limit-reached') {
-    // Only an unattended repair waits for a quiet base branch.
-    const isRoutine = needed.isAwaited === false && (yield* facts.hasRoutineConflict()) === true;
-    return isRoutine ? { ...needed, isRoutine } : needed;
-  }
+  if (needed !== null && needed !== 'limit-reached') return needed;
   if (conflictSeenAt !== undefined || isMergeOnly) return undefined;
   return pull.isMergeable === null || repairs.some(({ commit }) => commit === pull.head)
     ? { stage: 'none' }

@@ -48,7 +48,9 @@ export function* judgeUnattendedRepair(input: PlanInput, since: number): Rule<Ne
   const agentCount = repairs.filter(({ hadNoAgent }) => !hadNoAgent).length;
   if (agentCount >= maxUnattendedRepairs) return 'limit-reached';
   const isAwaited = repairs.length === 0 && activeAt > since - noticeLagMs;
-  return { stage: 'needed', since, isFirst: agentCount === 0, isAwaited };
+  // Each repair is a push that runs CI. If all followed each merge at once, n pull requests would cost n²/2 of those.
+  const isRoutine = repairs.length === 0 && !isAwaited && (yield* facts.hasRoutineConflict()) === true;
+  return { stage: 'needed', since, isFirst: agentCount === 0, isAwaited, isRoutine };
 }
 
 /** Returns when a person with write access last commented, reviewed, pushed or resumed the work, or 0. */
