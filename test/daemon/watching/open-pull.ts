@@ -84,11 +84,10 @@ export async function startPolling<Pull extends { readonly state: string }>(
   const poll = pc.start('alpha');
   await clock.pass(1_000);
   const openTask = () => service.tasks().find(({ state }) => !isTerminal(state));
-  // The report of the waiting issues travels as a status with the number 1.
   const lastStatus = () =>
     service.commands
       .flatMap((command) => (command.type === 'pulls' ? command.pulls : []))
-      .findLast((status) => status.number === number && status.waiting === undefined);
+      .findLast((status) => status.number === number);
   return {
     number,
     head,

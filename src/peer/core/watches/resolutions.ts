@@ -56,9 +56,13 @@ export class Resolutions {
   }
 
   onEndQuery(from: PeerId, queries: readonly PullRef[], step: Step): void {
-    // The neighbour has got the cached statuses already, and they have more details.
-    const uncached = queries.filter((pull) => this.#pullRequests.get(pull) === null);
-    for (const pulls of inBatches(this.#prunedPulls.answer(uncached, step))) step.send(from, { type: 'pulls', pulls });
+    // The neighbour has got the cached statuses already, and they have more details. But a cached "open" may be the
+    // neighbour's own old status. Only a merge surely outdates that, because a closed pull request can be reopened.
+    const news = this.#prunedPulls.answer(queries, step).filter((end) => {
+      const cached = this.#pullRequests.get(end);
+      return cached === null || (end.state === 'merged' && cached.state !== 'merged');
+    });
+    for (const pulls of inBatches(news)) step.send(from, { type: 'pulls', pulls });
   }
 
   /**

@@ -113,6 +113,20 @@ describe('the state of a pull request', () => {
     },
   );
 
+  it('is merged for a peer that comes back with its saved status, although the others have pruned the task', () => {
+    const { world, task, tell } = opened();
+    world.kill('gamma');
+    tell({ state: 'merged' });
+    world.leap(31 * 24 * 3_600_000);
+    world.runFor(10_000);
+    for (const name of others(world, 'gamma')) world.exit(name);
+    world.start('gamma');
+    world.command('gamma', { type: 'pulls', pulls: [facts(12)] });
+    world.start('alpha');
+    world.runFor(10_000);
+    expect(world.tombstone('gamma', task)?.resolution).toBe('merged');
+  });
+
   it.each([
     ['kill', 'start'],
     ['sleep', 'wake'],
