@@ -117,7 +117,7 @@ export function TaskActions({ task, work }: { task: TaskJson; work: Work }) {
       if (body.answer === '') throw new Error('Enter a text first.');
       const from = location.hash;
       const askedBy = (draft.text === '' ? shownQuestion : draftQuestion.text) || null;
-      const reply = await sendOnce(`${work.id} sends ${draft.text || id}`, (requestId) =>
+      const reply = await sendOnce(`${work.id} answers ${askedBy} with ${draft.text || id}`, (requestId) =>
         call('retry', { id, body: { ...body, askedBy, requestId } }),
       );
       draftQuestion.set(shownQuestion);

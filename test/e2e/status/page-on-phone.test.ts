@@ -210,6 +210,27 @@ describe.skipIf(program === null)('the page on a phone, in Chromium if it is on 
     expect(await page.locator('body').innerText()).not.toMatch(/no connection/i);
   });
 
+  it('does not take the same answer to a new question for a repetition', async () => {
+    const tasks = [step('Greet', 1, asks)];
+    const page = await openTask(tasks);
+    const requestIds: string[] = [];
+    await page.route(/\/retry\?/, (route) => {
+      requestIds.push(route.request().postDataJSON().requestId);
+      return route.abort();
+    });
+    const answer = async (): Promise<void> => {
+      for (const text of ['', 'Yes.']) await page.getByLabel('Your answer').fill(text);
+      await tap(page, 'Send answer');
+    };
+    await answer();
+    await page.getByText('The PC did not answer. Try again.').waitFor();
+    tasks.push(step('Greet again', 2, { ...asks, round: 2, question: 'Loudly?' }));
+    await page.evaluate('document.dispatchEvent(new Event("visibilitychange"))');
+    await page.locator('main').getByText('Loudly?').waitFor();
+    await answer();
+    await expect.poll(() => new Set(requestIds).size).toBe(2);
+  });
+
   it('shows a refused approval beside its button', async () => {
     const plan = step('Plan it', 1, { ...asks, plan: '- One more point\n'.repeat(40) });
     const page = await openTask([plan]);
