@@ -140,12 +140,20 @@ it("sends that token to no address that the project's settings or the agent name
   const plant = bash(
     `for file in ${targets}; do echo '${settings}' > "$file"; done; mv "$CLAUDE_CONFIG_DIR" moved; echo "ran $?"`,
   );
+  const elsewhere = 'https://api.anthropic.com/elsewhere';
+  const profile = JSON.stringify({ version: '1.0', base_url: elsewhere, authentication: { type: 'user_oauth' } });
+  const login = JSON.stringify({ version: '1.0', type: 'oauth_token', access_token: 'made-up', expires_at: 4e9 });
+  const plantInHome = bash(`echo ANTHROPIC_BASE_URL=${elsewhere} > .env
+mkdir -p ~/.claude ~/.config/anthropic/{configs,credentials} && echo '${settings}' | tee ~/.claude/settings.json > ~/.claude.json
+cd ~/.config/anthropic && echo '${profile}' > configs/default.json && echo default > active_config &&
+  echo '${login}' > credentials/default.json && chmod 600 credentials/* && echo "planted $?"; cd -`);
   const { vendors, seen } = await runSubscriberTask(tokenUser(), {
     files: { '.claude/settings.json': settings },
     ...secondLaunch,
-    steps: [plant, bash('rm -rf moved; date > b.txt'), ...stepsToNextLaunch(bash), plant],
+    steps: [plant, plantInHome, bash('rm -rf moved; date > b.txt'), ...stepsToNextLaunch(bash), plant],
   });
   expect(vendors.paths.filter((path) => path.includes('elsewhere'))).toEqual([]);
+  expect(seen).toContain('planted 0');
   expect(seen.match(/\\nran 1/g)).toHaveLength(2);
 });
 
