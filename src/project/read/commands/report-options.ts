@@ -32,8 +32,8 @@ export function withoutWrappers(words: Words): Words {
   return isWrapped ? withoutWrappers(words.slice(length)) : words;
 }
 
-export /** Whether `longer` has all words of `own`, and otherwise only harmless options. */
-function addsOnlyReports(own: Words, longer: Words, folder: Tree): boolean {
+/** Whether `longer` has all words of `own`, and otherwise only harmless options. */
+export function addsOnlyReports(own: Words, longer: Words, folder: Tree): boolean {
   let matchedCount = 0;
   let takesValue = false;
   for (const [index, word] of longer.entries()) {
