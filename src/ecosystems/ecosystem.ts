@@ -256,8 +256,8 @@ export interface Ecosystem {
   readonly ownInstalledFiles?: readonly string[];
   /** The folders of a project that its tool builds in. The agent gets what a baseline run leaves there. */
   readonly caches?: readonly string[];
-  /** Set if a test command compiles what later runs can reuse. The baseline run then runs every job, to fill those caches. */
-  readonly cachesCompiledCode?: true;
+  /** Set if a job compiles packages or downloads plugins that later runs reuse. The baseline run then runs every job. */
+  readonly jobsFillCaches?: true;
   /** Returns the third-party part of the project's build folder. The checks keep it. */
   readonly listCompiledPackages?: (project: Tree) => Promise<readonly string[]>;
   readonly findInstallCommand: (project: Tree) => Promise<InstallCommand | null>;

@@ -43,7 +43,7 @@ export const cmake: Ecosystem = {
     /^\d+ - .* \(Skipped\)(?<skipped>)/,
   ],
   skipLines: [/^\d+ - .* \(Disabled\)(?<skipped>)/],
-  cachesCompiledCode: true,
+  jobsFillCaches: true,
   listCompiledPackages: (project) => listFetchedCMakeSources(project, cmakeBuildFolder),
   findInstallCommand: noInstall,
   findSuites: async (project, _, unbuiltPaths) => {

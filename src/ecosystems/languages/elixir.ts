@@ -41,7 +41,7 @@ export const elixir: Ecosystem = {
   homeCaches: ['.mix', '.hex/packages'],
   installed: ['deps', 'mix.lock'],
   caches: ['_build'],
-  cachesCompiledCode: true,
+  jobsFillCaches: true,
   listCompiledPackages: listCompiledMixDependencies,
   findInstallCommand: async (project) => {
     if (!(await project.anyContentMatches(project.pathsMatching(/(?:^|\/)mix\.exs$/), /^[^#\n]*\{:\w+,\s*(?:"|git)/m)))

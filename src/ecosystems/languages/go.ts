@@ -33,7 +33,7 @@ export const go: Ecosystem = {
   homeCaches: ['go/pkg/mod'],
   // The keys of the build cache are the content. That of a test's result misses the programs that the test starts.
   sharedCaches: ['go-build'],
-  cachesCompiledCode: true,
+  jobsFillCaches: true,
   // For cgo, the key has only the C files in the package's own folder, but it has the compiler's flags.
   findCacheVariables: ({ root }) =>
     root.pathsMatching(cgoFilePattern).length === 0

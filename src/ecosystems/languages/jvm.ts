@@ -55,6 +55,7 @@ export const maven: Ecosystem = {
     },
   ],
   homeCaches: ['.m2/repository', '.m2/wrapper'],
+  jobsFillCaches: true,
   // `mvn install` writes this file. A download writes one with the name of its remote repository.
   findOwnHomeFiles: (home) =>
     globInside(home, '', ['.m2/repository/**/maven-metadata-local.xml']).map((path) => posix.dirname(path)),
@@ -104,6 +105,7 @@ export const gradle: Ecosystem = {
   sharedFiles: [{ files: /\.gradle(?:\.kts)?$/, tests: parts(/^((?:tasks\b.*)?\b[tT]est\b.*)\{$[\s\S]*?^\}/gm) }],
   ignored: ['.gradle'],
   homeCaches: ['.gradle/caches', '.gradle/jdks', '.gradle/wrapper'],
+  jobsFillCaches: true,
   findOwnHomeFiles: (home) => globInside(home, '', ['.gradle/caches/build-cache-*']),
   uncountedLine: /^(?:> Task )?\S*:test(?: FAILED| UP-TO-DATE| FROM-CACHE)?$/,
   // Gradle prints its counts only if a test fails.

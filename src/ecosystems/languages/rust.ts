@@ -67,7 +67,7 @@ export const rust: Ecosystem = {
   nestedOutput: { start: /^Starting \d+ tests? across \d+ binar/, end: /^Summary \[ ?[\d.]+s\] / },
   installed: ['Cargo.lock'],
   caches: ['target'],
-  cachesCompiledCode: true,
+  jobsFillCaches: true,
   listCompiledPackages: listCompiledCrates,
   isSeparateProject: async (inner, outer) => {
     const workspace = await readCargoWorkspace(outer);

@@ -57,13 +57,13 @@ export interface RehearsalRequest extends Pick<JobRequest, 'checkouts' | 'deadli
 }
 
 /**
- * Tests that do not decide need no run here if they pass on the change. Such a run would still fill a compiler's cache, and
+ * Tests that do not decide need no run here if they pass on the change. Such a run would still fill some languages' caches, and
  * spare the wait for a comparison if the job has needed one before.
  */
 const canWait = (job: Job, { tree }: Target, start: StartingCommit): boolean =>
   job.steps.some(({ role }) => role === 'test') &&
   start.recall(job).redStepIds === undefined &&
-  !ecosystems.some(({ cachesCompiledCode, sources }) => cachesCompiledCode && tree.pathsMatching(sources).length > 0);
+  !ecosystems.some(({ jobsFillCaches, sources }) => jobsFillCaches && tree.pathsMatching(sources).length > 0);
 
 function endUnlessWanted(job: Job, signal: AbortSignal, lastCall: LastCall | undefined): AbortSignal {
   const controller = new AbortController();

@@ -117,8 +117,8 @@ describe('tests that do not decide', () => {
     expect(countRuns(await rehearse(red))).toBe(1);
   });
 
-  test("are in the baseline run if they can fill a compiler's cache", async () => {
-    expect(countRuns(await rehearse({ ...files, 'a.c': '' }))).toBe(1);
+  test.each(['a.c', 'A.java'])('are in the baseline run if they can fill the caches for %s', async (path) => {
+    expect(countRuns(await rehearse({ ...files, [path]: '' }))).toBe(1);
   });
 });
 
