@@ -81,7 +81,8 @@ async function runTask(scene: Scene, title: string, script: string) {
     run: async (context, onEvent) => {
       await waitFor(
         'the end of the baseline run',
-        () => areJobsKnown(scene),
+        // The baseline run leaves out a job that only adds tests, so that job stays unknown.
+        async () => areJobsKnown(scene) || (await attempt.log()).includes('the baseline run has ended'),
         () => attempt.reports.all,
       );
       return command.run(context, onEvent);
