@@ -57,9 +57,14 @@ export class ProcessTree {
     if (!this.#startTimes.has(pid)) this.#startTimes.set(pid, '');
   }
 
-  /** Returns the pids of the live members. */
+  /** Returns the pids of the live members, parents first: a shell whose child is killed before it would run its next line. */
   scan(): readonly number[] {
-    return [...this.scanMembers().keys()];
+    const members = this.scanMembers();
+    const children = Map.groupBy(members.values(), ({ ppid }) => (members.has(ppid) ? ppid : null));
+    const ordered = new Set(children.get(null)?.map(({ pid }) => pid));
+    for (const parent of ordered) for (const { pid } of children.get(parent) ?? []) ordered.add(pid);
+    // A scan is not atomic, so reused pids can look like a cycle, which has no first process.
+    return [...ordered.union(members)];
   }
 
   /** Returns the live members by pid. */

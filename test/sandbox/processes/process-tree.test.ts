@@ -28,6 +28,11 @@ test('what a member has left in its process group is found after its end', () =>
   expect(found).toEqual([[agent], [server], [server]]);
 });
 
+test('a parent comes before its children, also after the pids have wrapped around', () => {
+  const chain = [living(3, { ppid: 5 }), living(5, { ppid: 32_767 }), living(32_767)];
+  expect(scans(chain.map((info) => ({ ...info, isTagged: true })))).toEqual([[32_767, 5, 3]]);
+});
+
 test('a server without a readable tag is found if its command has exited before the first scan', () => {
   const tree = new ProcessTree('mark', () => [living(shell), serverOf(agent)]);
   expect(tree.scan()).toEqual([]);
