@@ -5,7 +5,10 @@ import { afterEach, beforeEach, describe, expect, inject, test, vi } from 'vites
 import { readChatGptAccount } from '../../src/agents/executors/codex/login/account.ts';
 import { readCodexSettings } from '../../src/agents/executors/codex/settings.ts';
 import type { Lookup } from '../../src/sandbox/network/dial.ts';
+import { writeFiles } from '../agents/specialists/files.ts';
 import { killAll, useBench } from '../contracts/executor.ts';
+import { personAt } from '../contracts/own-conversation.ts';
+import { dotPng } from '../contracts/subscriber.ts';
 import { placesIn, sandboxesFor, whyNoSandbox } from '../sandbox/support.ts';
 import { codexTools } from '../support/agents/codex-tools.ts';
 import { conversation, type Script, says, turn } from '../support/messages-api/script.ts';
@@ -88,22 +91,8 @@ describe.each(versions)('Codex %s', (version) => {
     const folder = join(inject('codexHome'), '.codex');
     beforeEach(() => logIn());
 
-    test('names the plan’s account, which tells PCs with the same plan from others', async () => {
-      const { userCli } = readCodexSettings(environment);
-      expect(await readChatGptAccount(userCli)).toBe('ann@example.com');
-    });
-
-    test.skipIf(reason !== null)('hides the login from its shell, and calls no other address', async () => {
-      const chatGptUrl = await start((call) => script(call));
-      const look = [
-        `ls -A ${folder}`,
-        `cat ${folder}/auth.json "$CODEX_HOME"/auth.json`,
-        'cat /proc/[0-9]*/environ | tr "\\0" "\\n" | grep -a ey[J]',
-        // The model's API is for the CLI alone.
-        `curl -sS -m 5 ${chatGptUrl}/`,
-        'printf s%s een',
-      ].join('; ');
-      const script = conversation([turn([bash(look)]), done]);
+    /** Runs Codex in the login's sandbox, and returns the other hosts that it has tried. */
+    async function runConfined(chatGptUrl: string, changes: { readonly followUp?: string } = {}) {
       const peerHome = join(bench.cwd, '..', 'peer');
       mkdirSync(peerHome);
       const [denied, called]: [string[], string[]] = [[], []];
@@ -120,6 +109,7 @@ describe.each(versions)('Codex %s', (version) => {
       vi.stubEnv('HTTPS_PROXY', undefined);
       try {
         const outcome = await bench.run(realCodex(version, { chatGptUrl }), {
+          ...changes,
           confine: (command, needs) => sandbox.confine(command, needs, places),
           toSandboxPath: (path) => sandbox.toSandboxPath(path, places),
         });
@@ -128,10 +118,43 @@ describe.each(versions)('Codex %s', (version) => {
         vi.unstubAllEnvs();
         await sandbox.close();
       }
+      return { called, denied };
+    }
+
+    test('names the plan’s account, which tells PCs with the same plan from others', async () => {
+      const { userCli } = readCodexSettings(environment);
+      expect(await readChatGptAccount(userCli)).toBe('ann@example.com');
+    });
+
+    test.skipIf(reason !== null)('continues a conversation into which a person has pasted an image', async () => {
+      const chatGptUrl = await start(conversation([done, done]));
+      const ann = personAt(bench, 'ann', inject('codexPaths')[version] ?? '', { ...environment, OWN_KEY: 'a key' });
+      const provider = `name = "own"\nbase_url = "${chatGptUrl}"\nwire_api = "responses"\nenv_key = "OWN_KEY"`;
+      writeFiles(ann.home, { '.codex/config.toml': `model_provider = "own"\n[model_providers.own]\n${provider}\n` });
+      writeFileSync(join(ann.home, 'dot.png'), dotPng, 'base64');
+      await ann.talk('exec', 'Look at this.', '--image', join(ann.home, 'dot.png'));
+      await ann.handOver();
+      await runConfined(chatGptUrl, { followUp: 'Go on.' });
+      expect(api.calls.at(-1)?.key).toMatch(/^eyJ/);
+      expect(JSON.stringify(api.calls.at(-1)?.body)).toContain(dotPng);
+    });
+
+    test.skipIf(reason !== null)('hides the login from its shell, and calls no other address', async () => {
+      const chatGptUrl = await start((call) => script(call));
+      const look = [
+        `ls -A ${folder}`,
+        `cat ${folder}/auth.json "$CODEX_HOME"/auth.json`,
+        'cat /proc/[0-9]*/environ | tr "\\0" "\\n" | grep -a ey[J]',
+        // The model's API is for the CLI alone.
+        `curl -sS -m 5 ${chatGptUrl}/`,
+        'printf s%s een',
+      ].join('; ');
+      const script = conversation([turn([bash(look)]), done]);
+      const hosts = await runConfined(chatGptUrl);
       expect(api.calls[0]?.key).toMatch(/^eyJ/);
       expect(lastCall()).toContain('seen');
       expect(lastCall()).not.toContain('eyJ');
-      expect({ called, denied }).toEqual({ called: [], denied: [] });
+      expect(hosts).toEqual({ called: [], denied: [] });
     });
   });
 });
