@@ -119,10 +119,12 @@ describe('simulate:mutants', () => {
   });
 
   it('lists the mutants that survived, and exits with 1', async () => {
-    const { code, out } = await told('mutants', '--only', 'promise-lost', '--seeds', '1');
+    // No elector restarts in a calm run.
+    const args = ['mutants', '--only', 'promise-lost', '--seeds', '1', '--profile', 'calm'];
+    const { code, out } = await told(...args);
     expect(out.split('\n').at(-1)).toMatch(/^1 mutant, never caught: promise-lost; /);
     expect(code).toBe(1);
-    const { code: same, out: json } = await told('mutants', '--only', 'promise-lost', '--seeds', '1', '--json');
+    const { code: same, out: json } = await told(...args, '--json');
     const verdict = { type: 'survived', seeds: 1 };
     expect(JSON.parse(json)).toMatchObject({ mutants: [{ id: 'promise-lost', verdict, replay: null }] });
     expect(same).toBe(1);
