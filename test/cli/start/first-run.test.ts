@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { loginFolderVariable } from '../../../src/agents/executors/claude-code/login-sandbox/access.ts';
 import { absentProxy } from '../../../src/agents/executors/cli/probe-launch.ts';
 import type { Check } from '../../../src/daemon/checks/finding.ts';
 import { serveControl } from '../../../src/peer/control/server.ts';
@@ -29,14 +30,14 @@ describe.skipIf(reason !== null)(reason ?? 'the first run on a PC', () => {
     return checks.filter((check) => check.name === name);
   }
 
-  /** Its status depends on a file of the user's. */
-  function installClaude(needed: string): void {
-    standIn(at('bin'), 'claude', `echo 2.1.356; [ "$1" != auth ] || cat "$HOME/${needed}"`);
+  /** Its status depends on a file of the user's, which it reads at `path`. */
+  function installClaude(needed: string, path = `$HOME/${needed}`): void {
+    standIn(at('bin'), 'claude', `echo 2.1.356; [ "$1" != auth ] || cat "${path}"`);
     writeFiles(at('user'), { [needed]: '{}', '.claude/.credentials.json': '{}' });
   }
 
   it('the doctor starts the agent with its login in the sandbox, and names the model', async () => {
-    installClaude('.claude/.credentials.json');
+    installClaude('.claude/.credentials.json', `\${${loginFolderVariable}:-$HOME/.claude}/.credentials.json`);
     writeFiles(at('user'), { '.claude/settings.json': '{"env": {"ANTHROPIC_DEFAULT_OPUS_MODEL": "team-opus"}}' });
     expect(await findChecks('agent start')).toMatchObject([
       { state: 'good', detail: expect.stringContaining('team-opus') },

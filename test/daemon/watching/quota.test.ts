@@ -25,9 +25,8 @@ test('more than a hundred pull requests are followed, and a new poller needs a f
   const { github, service, pulls, requestsOf } = mesh;
   await mesh.start('alpha')();
   const messages = service.commands.flatMap((command) => (command.type === 'pulls' ? [command.pulls] : []));
-  // The last message is the report of the waiting issues.
-  expect(messages.map(({ length }) => length)).toEqual([Limits.pullsPerMessage, 5, 1]);
-  expect(messages.at(-1)?.[0]?.waiting).toBeDefined();
+  expect(messages.map(({ length }) => length)).toEqual([Limits.pullsPerMessage, 5]);
+  expect(service.commands.at(-1)).toMatchObject({ report: { type: 'waiting-issues' } });
 
   // Another PC has heard the state of the pull requests.
   const poll = mesh.start('beta');
