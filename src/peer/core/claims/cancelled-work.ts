@@ -1,5 +1,5 @@
 import type { Checkpoint, SalvagedWork } from '../../../protocol/checkpoint.ts';
-import { isTerminal, terminalPhaseOf } from '../../../protocol/state.ts';
+import { isTerminal, type TaskState, terminalPhaseOf } from '../../../protocol/state.ts';
 import { type PeerId, type TaskId, wallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import type { Membership } from '../mesh/membership.ts';
@@ -9,6 +9,12 @@ import type { Step } from '../step/step.ts';
 import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import { isStop } from '../tasks/rounds.ts';
 import { hasStoppedWork } from '../tasks/saved-work.ts';
+
+/** A PC that has slept may save or offer its work after another PC has got further. */
+function isFromLastAttempt({ attempts }: TaskState, checkpoint: Checkpoint, worker: PeerId | undefined): boolean {
+  const last = attempts.at(-1);
+  return last?.number === checkpoint.attempt && last.worker === worker;
+}
 
 /**
  * Tells all PCs of the checkpoint that a worker makes after a cancel (I13). The task has ended by then, so no leader
@@ -39,9 +45,7 @@ export class CancelledWork {
     if (checkpoint === undefined || !isTerminal(state)) return;
     this.#awaitingEnd.delete(id);
     if (!isStop(terminalPhaseOf(state)) || state.checkpoint?.blob === checkpoint.blob) return;
-    // A PC that has slept may hear of the cancel after another PC has got further.
-    const last = state.attempts.at(-1);
-    if (last?.worker !== this.#config.self || last.number !== checkpoint.attempt) return;
+    if (!isFromLastAttempt(state, checkpoint, this.#config.self)) return;
     const holders = [...new Set([this.#config.self, ...this.#catalogue.electorate(id)])].slice(0, Limits.electors + 1);
     // The PC that has made the committed checkpoint may have a clock that is ahead.
     const asOf = wallMs(Math.max(step.wallMs, (state.checkpoint?.at ?? 0) + 1));
@@ -54,10 +58,11 @@ export class CancelledWork {
     this.#tell(this.#membership.neighbours(), id, step);
   }
 
-  /** Returns false if the offer is about no cancelled task. */
+  /** Returns false unless the offer has the last work of a cancelled task. */
   accept({ replaces, saved, notes, asOf }: SalvagedWork, step: Step): boolean {
     const entry = this.#catalogue.get(saved.task);
     if (entry === undefined || !isStop(terminalPhaseOf(entry.state))) return false;
+    if (!isFromLastAttempt(entry.state, saved.checkpoint, saved.holders[0])) return false;
     if (asOf > (entry.salvaged?.asOf ?? 0))
       this.#catalogue.annotate(saved.task, { salvaged: { replaces, saved, notes, asOf } }, step);
     return true;

@@ -3,7 +3,7 @@ import { newestWorkOf } from '../../../../src/peer/core/tasks/saved-work.ts';
 import type { Checkpoint } from '../../../../src/protocol/checkpoint.ts';
 import { type BlobId, type TaskId, wallMs } from '../../../../src/protocol/values/ids.ts';
 import { someCommit as commit } from '../../../sim/pc/script.ts';
-import { World } from '../../../sim/world.ts';
+import { peerIdOf, World } from '../../../sim/world.ts';
 import { five, others, submitted, untilPhase, workerOf } from '../support.ts';
 
 const checkpointOf = (number: number): Checkpoint => ({
@@ -85,4 +85,25 @@ it('a PC that wakes after the cancel does not replace the work of the next attem
   expect(world.stopped.map(({ peer }) => peer)).toContain(worker);
   for (const name of world.names)
     expect(newestWorkOf(world.task(name, task) ?? expect.unreachable())?.checkpoint.attempt).toBe(2);
+});
+
+it("a displaced worker's offer that arrives after the cancel does not replace the work of the next attempt", () => {
+  const { world, task, worker } = startWork(true);
+  const [other = ''] = others(world, worker);
+  world.sleep(worker);
+  world.until('another PC works', () => world.started.length === 2, 5 * minute);
+  world.command(other, { type: 'cancel', task, reason: 'enough' });
+  world.runFor(minute);
+  const { task: record, state } = world.task(other, task) ?? expect.unreachable();
+  const from = peerIdOf(worker);
+  const offer = {
+    key: record.body.key,
+    round: record.body.round,
+    replaces: state.checkpoint?.blob ?? null,
+    saved: { task, checkpoint: checkpointOf(3), holders: [from] },
+    notes: [],
+    asOf: world.wallMs(other),
+  };
+  world.input(other, { type: 'message', from, message: { type: 'salvaged', ...offer } });
+  expect(newestWorkOf(world.task(other, task) ?? expect.unreachable())?.checkpoint.attempt).toBe(2);
 });
