@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { chownSync, copyFileSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { promisify } from 'node:util';
+import { inspect, promisify } from 'node:util';
 import { afterAll, beforeAll } from 'vitest';
 import { freePort } from '../network/free-port.ts';
 import { livenessChecks, patientMs, waitFor } from '../wait.ts';
@@ -101,18 +101,29 @@ export class Gitea implements AsyncDisposable {
         this.#log += text;
       });
     livenessChecks.add(this.#death);
-    await waitFor('Gitea to answer', () =>
-      fetch(`${this.url}/api/healthz`).then(
-        ({ ok }) => ok,
-        () => false,
-      ),
-    );
+    await this.#untilHealthy();
     this.ann = await this.logIn('ann', ['all']);
     await this.ann.post('/orgs', { username: 'acme' });
     this.bob = await this.addUser('bob');
     this.bot = await this.addUser('mesh-bot');
     this.mallory = await this.addUser('mallory');
     return this;
+  }
+
+  /** Gitea stays alive if it cannot listen, so only its log and its last answer tell why it is not healthy. */
+  async #untilHealthy(): Promise<void> {
+    let answer = '';
+    const isHealthy = async (): Promise<boolean> => {
+      try {
+        const response = await fetch(`${this.url}/api/healthz`);
+        answer = await response.text();
+        return response.ok;
+      } catch (error) {
+        answer = inspect(error);
+        return false;
+      }
+    };
+    await waitFor(`Gitea to answer at ${this.url}`, isHealthy, () => ({ answer, log: this.#log }));
   }
 
   async addUser(username: string): Promise<GiteaUser> {
