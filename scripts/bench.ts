@@ -6,7 +6,19 @@
  */
 import { parseArgs } from 'node:util';
 import { run } from '../test/sim/run.ts';
-import { applicationTasks } from './bench/application.ts';
+import { commandTimes, installedSize } from './bench/commands.ts';
+import { baseline, type Figure, failover, formatFigure, idleTraffic, latencies, throughput } from './bench/figures.ts';
+import { commentToAgent } from './bench/forge/comment.ts';
+import { mergeMany } from './bench/forge/many-pulls.ts';
+import { taskWithOtherRepository } from './bench/forge/other-repository.ts';
+import { partsAtOnce } from './bench/forge/parts.ts';
+import { keyToNextDiff } from './bench/forge/review.ts';
+import { tenfold, tenfoldJobs } from './bench/forge/tenfold.ts';
+import { peersIdle, screenIdle } from './bench/idle.ts';
+import { placement } from './bench/placement.ts';
+import { measureQueue, whyNotMeasured } from './bench/queues/measure.ts';
+import { connectTime, startTime } from './bench/start.ts';
+import { applicationTasks } from './bench/tasks/application.ts';
 import {
   burstBesideRelease,
   failoverBesideRelease,
@@ -16,23 +28,12 @@ import {
   pauseBesideRelease,
   taskBesideRelease,
   tenfoldFiles,
-} from './bench/beside-release.ts';
-import { commandTimes, installedSize } from './bench/commands.ts';
-import { commentToAgent } from './bench/comment.ts';
-import { baseline, type Figure, failover, formatFigure, idleTraffic, latencies, throughput } from './bench/figures.ts';
-import { growthParts } from './bench/growth.ts';
-import { peersIdle, screenIdle } from './bench/idle.ts';
-import { mergeMany } from './bench/many-pulls.ts';
-import { taskWithOtherRepository } from './bench/other-repository.ts';
-import { partsAtOnce } from './bench/parts.ts';
-import { measureQueue, whyNotMeasured } from './bench/queues/measure.ts';
-import { realTask } from './bench/real-task.ts';
-import { repeatedWork } from './bench/repeated-work.ts';
-import { keyToNextDiff } from './bench/review.ts';
-import { connectTime, startTime } from './bench/start.ts';
-import { tenfold, tenfoldJobs } from './bench/tenfold.ts';
-import { testedTasks } from './bench/tested-task.ts';
-import { verdictCosts } from './bench/verdict-cost.ts';
+} from './bench/tasks/beside-release.ts';
+import { growthParts } from './bench/tasks/growth.ts';
+import { realTask } from './bench/tasks/real-task.ts';
+import { repeatedWork } from './bench/tasks/repeated-work.ts';
+import { testedTasks } from './bench/tasks/tested-task.ts';
+import { verdictCosts } from './bench/tasks/verdict-cost.ts';
 import { seedRate } from './simulate/seeds.ts';
 
 const { values } = parseArgs({
@@ -87,6 +88,7 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['nothing to say', () => idleTraffic(quick ? 10 : 30)],
   ['the live screen', () => screenIdle(quick ? 10 : 60)],
   ['the simulator', async () => [seedRate(run, quick ? 10 : 60)]],
+  ['placement', async () => placement(quick ? 5 : 100)],
   ['commands', () => commandTimes(quick ? 10 : 40)],
   ['the installed package', installedSize],
   ['start to ready', () => startTime(quick ? 3 : 10)],

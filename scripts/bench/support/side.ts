@@ -8,7 +8,7 @@ import { socketPath } from '../../../src/peer/home/socket.ts';
 import { makeBareRepository } from '../../../test/support/git/repository.ts';
 import { PeerProcess } from '../../../test/support/mesh.ts';
 import { waitFor } from '../../../test/support/wait.ts';
-import { makeWideRepository } from '../large-repository.ts';
+import { makeWideRepository } from '../tasks/large-repository.ts';
 import { reapedCpuMs, treeCpuMs } from './cpu.ts';
 import { installStubClaude } from './stub-claude.ts';
 

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { Mesh, type PeerProcess } from '../../test/support/mesh.ts';
-import { releasedProgram } from '../../test/support/programs/other-programs.ts';
-import { latestRelease } from '../../test/support/programs/releases.ts';
-import { type Figure, figure, quantile } from './figures.ts';
-import { type BenchProject, type GeneratedProject, generateProjects } from './support/projects.ts';
+import { Mesh, type PeerProcess } from '../../../test/support/mesh.ts';
+import { releasedProgram } from '../../../test/support/programs/other-programs.ts';
+import { latestRelease } from '../../../test/support/programs/releases.ts';
+import { type Figure, figure, quantile } from '../figures.ts';
+import { type BenchProject, type GeneratedProject, generateProjects } from '../support/projects.ts';
 
 const person = '-c user.name=Somebody -c user.email=somebody@example.test';
 const commit = `git add --all && git ${person} -c gc.auto=0 commit --quiet --message Change`;

@@ -3,9 +3,9 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
-import { makeBareRepository } from '../../test/support/git/repository.ts';
-import { Mesh } from '../../test/support/mesh.ts';
-import { type Figure, figure } from './figures.ts';
+import { makeBareRepository } from '../../../test/support/git/repository.ts';
+import { Mesh } from '../../../test/support/mesh.ts';
+import { type Figure, figure } from '../figures.ts';
 
 /** The steps sleep, so that the figures show what is repeated, and depend little on the machine. */
 export async function repeatedWork(suiteSeconds: number): Promise<readonly Figure[]> {

@@ -3,11 +3,11 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Scene, slug } from '../../test/e2e/support.ts';
-import type { FakeRepository } from '../../test/support/fake-github/given.ts';
-import { git } from '../../test/support/git/repository.ts';
-import { type Figure, figure } from './figures.ts';
-import { reapedCpuMs, treeCpuMs } from './support/cpu.ts';
+import { Scene, slug } from '../../../test/e2e/support.ts';
+import type { FakeRepository } from '../../../test/support/fake-github/given.ts';
+import { git } from '../../../test/support/git/repository.ts';
+import { type Figure, figure } from '../figures.ts';
+import { reapedCpuMs, treeCpuMs } from '../support/cpu.ts';
 
 interface SizedJob {
   /** Describes the usual size. */
@@ -105,7 +105,7 @@ function commitAll(clone: string): void {
   git(clone, 'commit', '--quiet', '--allow-empty', '--message', 'More');
 }
 
-const program = fileURLToPath(new URL('support/timed-peer.ts', import.meta.url));
+const program = fileURLToPath(new URL('../support/timed-peer.ts', import.meta.url));
 
 /** The CPU time is that of the command, and of both peers with their children. */
 async function measure(job: SizedJob, scale: number) {

@@ -2,11 +2,11 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { git } from '../../test/support/git/repository.ts';
-import { GiteaRepository } from '../../test/support/gitea/repository.ts';
-import { Gitea, lacksGitea } from '../../test/support/gitea/server.ts';
-import { Mesh } from '../../test/support/mesh.ts';
-import { type Figure, figure, quantile } from './figures.ts';
+import { git } from '../../../test/support/git/repository.ts';
+import { GiteaRepository } from '../../../test/support/gitea/repository.ts';
+import { Gitea, lacksGitea } from '../../../test/support/gitea/server.ts';
+import { Mesh } from '../../../test/support/mesh.ts';
+import { type Figure, figure, quantile } from '../figures.ts';
 
 const files = {
   'package.json': '{"name":"web","scripts":{"test":"node --test test.js"}}',

@@ -7,9 +7,9 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { type Figure, figure } from './figures.ts';
+import { type Figure, figure } from '../figures.ts';
 
-const program = join(import.meta.dirname, '../../dist/cli.js');
+const program = join(import.meta.dirname, '../../../dist/cli.js');
 
 /** The most CPU time of a task: `times` that of the work by hand, plus `plusSeconds`. */
 interface Aim {

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { GiteaRepository } from '../../test/support/gitea/repository.ts';
-import { Gitea, lacksGitea } from '../../test/support/gitea/server.ts';
-import { Mesh } from '../../test/support/mesh.ts';
-import { freePort } from '../../test/support/network/free-port.ts';
-import { waitFor } from '../../test/support/wait.ts';
-import { type Figure, figure, quantile } from './figures.ts';
+import { GiteaRepository } from '../../../test/support/gitea/repository.ts';
+import { Gitea, lacksGitea } from '../../../test/support/gitea/server.ts';
+import { Mesh } from '../../../test/support/mesh.ts';
+import { freePort } from '../../../test/support/network/free-port.ts';
+import { waitFor } from '../../../test/support/wait.ts';
+import { type Figure, figure, quantile } from '../figures.ts';
 
 /** Its reply says when it began, in milliseconds since 1970. */
 const agent = 'echo "Began at $(date +%s%3N)."; echo hello >> greeting.txt';

@@ -1,11 +1,11 @@
 /** Compares this build with the latest release. They take turns, so that both meet the same machine. Linux only. */
 import { loadavg } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { cliPath } from '../../test/support/cli.ts';
-import { releasedProgram } from '../../test/support/programs/other-programs.ts';
-import { latestRelease } from '../../test/support/programs/releases.ts';
-import { type Figure, figure, quantile } from './figures.ts';
-import { afterWorkMs, type Cost, Side, type SideOptions } from './support/side.ts';
+import { cliPath } from '../../../test/support/cli.ts';
+import { releasedProgram } from '../../../test/support/programs/other-programs.ts';
+import { latestRelease } from '../../../test/support/programs/releases.ts';
+import { type Figure, figure, quantile } from '../figures.ts';
+import { afterWorkMs, type Cost, Side, type SideOptions } from '../support/side.ts';
 
 /** Longer than a peer keeps its helper processes, as before most real tasks. */
 const pauseMs = 17_000;

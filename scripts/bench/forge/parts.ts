@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { GiteaRepository } from '../../test/support/gitea/repository.ts';
-import { Gitea, lacksGitea } from '../../test/support/gitea/server.ts';
-import { Mesh } from '../../test/support/mesh.ts';
-import { waitFor } from '../../test/support/wait.ts';
-import { type Figure, figure } from './figures.ts';
+import { GiteaRepository } from '../../../test/support/gitea/repository.ts';
+import { Gitea, lacksGitea } from '../../../test/support/gitea/server.ts';
+import { Mesh } from '../../../test/support/mesh.ts';
+import { waitFor } from '../../../test/support/wait.ts';
+import { type Figure, figure } from '../figures.ts';
 
 const specialties = ['backend', 'frontend', 'testing', 'devops'];
 

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { randomFillSync } from 'node:crypto';
 import { closeSync, openSync, rmSync, writeSync } from 'node:fs';
-import { git } from '../../test/support/git/repository.ts';
+import { git } from '../../../test/support/git/repository.ts';
 
 const files = 2_000;
 const fileBytes = 50_000;

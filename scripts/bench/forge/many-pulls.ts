@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Scene, slug } from '../../test/e2e/support.ts';
-import { waitFor } from '../../test/support/wait.ts';
-import { type Figure, figure } from './figures.ts';
+import { Scene, slug } from '../../../test/e2e/support.ts';
+import { waitFor } from '../../../test/support/wait.ts';
+import { type Figure, figure } from '../figures.ts';
 
 /** Adds its issue's name at the top of the file, or resolves the conflict there by keeping both sides. */
 const agentOf = (file: string): string => `cat > /dev/null

@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { chownSync, globSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePort } from '../../test/support/network/free-port.ts';
-import type { Figure } from './figures.ts';
-import type { GeneratedProject } from './support/projects.ts';
+import { freePort } from '../../../test/support/network/free-port.ts';
+import type { Figure } from '../figures.ts';
+import type { GeneratedProject } from '../support/projects.ts';
 import { measureProject } from './tested-task.ts';
 
 const tableCount = 20;

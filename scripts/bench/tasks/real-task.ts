@@ -2,12 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type FakeGitHub, startFakeGitHub } from '../../test/support/fake-github/server.ts';
-import { git, makeBareRepository } from '../../test/support/git/repository.ts';
-import { PeerProcess } from '../../test/support/mesh.ts';
-import { type Figure, figure, quantile } from './figures.ts';
+import { type FakeGitHub, startFakeGitHub } from '../../../test/support/fake-github/server.ts';
+import { git, makeBareRepository } from '../../../test/support/git/repository.ts';
+import { PeerProcess } from '../../../test/support/mesh.ts';
+import { type Figure, figure, quantile } from '../figures.ts';
+import { byHand } from '../support/by-hand.ts';
 import { makeLargeRepository } from './large-repository.ts';
-import { byHand } from './support/by-hand.ts';
 
 const token = 'token-of-the-bench';
 

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Scene, slug } from '../../test/e2e/support.ts';
-import { TerminalRun } from '../../test/support/system/terminal.ts';
-import { waitFor } from '../../test/support/wait.ts';
-import { type Figure, figure, quantile } from './figures.ts';
+import { Scene, slug } from '../../../test/e2e/support.ts';
+import { TerminalRun } from '../../../test/support/system/terminal.ts';
+import { waitFor } from '../../../test/support/wait.ts';
+import { type Figure, figure, quantile } from '../figures.ts';
 
 const latencyMs = 100;
 const readingMs = 3_000;

@@ -1,12 +1,12 @@
 /** Watching and reviewing at the usual size and at ten times that. CPU times, because a poll mostly waits. Linux only. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { ControlClient } from '../../src/peer/control/client.ts';
-import { socketPath } from '../../src/peer/home/socket.ts';
-import { Scene, slug } from '../../test/e2e/support.ts';
-import { TerminalRun } from '../../test/support/system/terminal.ts';
-import { waitFor } from '../../test/support/wait.ts';
-import { type Figure, figure } from './figures.ts';
-import { ownCpuMs, threadCpuMs, treeCpuMs } from './support/cpu.ts';
+import { ControlClient } from '../../../src/peer/control/client.ts';
+import { socketPath } from '../../../src/peer/home/socket.ts';
+import { Scene, slug } from '../../../test/e2e/support.ts';
+import { TerminalRun } from '../../../test/support/system/terminal.ts';
+import { waitFor } from '../../../test/support/wait.ts';
+import { type Figure, figure } from '../figures.ts';
+import { ownCpuMs, threadCpuMs, treeCpuMs } from '../support/cpu.ts';
 
 /** CPU times in ms, by what has caused them. */
 type Costs = Record<string, number>;
