@@ -264,5 +264,6 @@ test.each([false, true])(
     expect(describeTask(task, nameOf)).toMatch(
       /If `allowDevices` is set already, `peer doctor`.* Otherwise, start a peer/,
     );
+    if (!isByWatch) expect(describeTask(task, nameOf)).toContain('`peer start` (`peer restart` if it runs already)');
   },
 );

@@ -47,6 +47,7 @@ import {
   withHeadOf,
   workWithStep,
 } from '../../view/work.ts';
+import { hasCheckProblem, needsAttentionWord } from './print-submission.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /** `text` is null if the row does not apply to the task. */
@@ -157,8 +158,7 @@ const withFirstStep = ([label, text]: DetailRow, firstStep: string | null): Deta
 
 /** Once something is published, the heading is about the piece of work as it is now, whichever step was named. */
 function headingOf(task: TaskJson, work: Work | null): string {
-  if (!work?.published || (task.dismissed && task.result === null))
-    return [statusWord(task), failureText(task)].filter(Boolean).join(': ');
+  if (!work?.published || (task.dismissed && task.result === null)) return statusHeadingOf(task, task);
   const { current, status, waitsFor, head } = work;
   if (waitsFor === 'fix') {
     const texts = [fixLabelOf(work).toLowerCase(), head && needsFix(work) ? verdictText(head) : 'CI fails'];
@@ -166,7 +166,16 @@ function headingOf(task: TaskJson, work: Work | null): string {
   }
   const wait = waitsFor === 'review' ? findMergeReason(work) : null;
   if (wait === null && isMerging(work)) return 'merging';
-  return wait === null ? headingOf({ ...current, status }, null) : toLowerLabel(rowOf(wait));
+  return wait === null
+    ? statusHeadingOf({ ...current, status }, head?.checkedBy ?? current)
+    : toLowerLabel(rowOf(wait));
+}
+
+/** `checked` is the step with the latest verdict. */
+function statusHeadingOf(task: TaskJson, checked: TaskJson): string {
+  const word = statusWord(task);
+  const shownWord = word === 'done' && hasCheckProblem(checked) ? needsAttentionWord : word;
+  return [shownWord, failureText(task)].filter(Boolean).join(': ');
 }
 
 /** Marks the lines of a plan, so that none can pass for this program's own. */

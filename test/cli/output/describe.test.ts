@@ -448,3 +448,15 @@ it('asks to start a peer before a retry, but not before the review of a verified
   const justOpened = { ...endedAs({ type: 'done', result: { ...result, pullRequest } }), endedAt: wallMs(Date.now()) };
   expect(describeOffline(justOpened)).toMatch(/^next +Review the pull request/m);
 });
+
+it.each([
+  ['needs attention', { verified: null, testProblem: { code: 'skipped-tests', subject: 'npm test' } }],
+  ['done', { verified: true }],
+  ['done', { verified: null }],
+] as const)('the heading is "%s" for the result %j, as at the end of `peer run`', (heading, verdict) => {
+  const { state, result } = pushed(1, null);
+  for (const pullRequest of [null, result.pullRequest]) {
+    const task = step('Fix it', 1, { state, result: { ...result, ...verdict, pullRequest } });
+    expect(describeTask(task, nameOf, null, [task]).split('\n')[0]).toBe(`${task.id.slice(0, 16)}  ${heading}`);
+  }
+});

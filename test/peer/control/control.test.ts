@@ -174,7 +174,7 @@ describe('the control API', () => {
       task: open.task.id,
       title: 'open',
     });
-    expect(service.commands).toMatchObject([{ type: 'cancel', task: open.task.id }]);
+    expect(service.commands).toMatchObject([{ type: 'cancel', task: open.task.id, reason: 'a person stopped it' }]);
   });
 
   it('retries ended tasks, and no others', async () => {

@@ -119,7 +119,7 @@ export function taskHandlers(
       requireWithinReach(service, task, '/peer stop');
       const order = found.type === 'found' && (await stopParts(service, followOrder(service.view(), found.view)));
       if (order) return { type: order.type === 'submitted' ? 'cancelled' : 'cancel-pending', task, title };
-      const reply = await service.sendCommand({ type: 'cancel', task, reason: 'cancelled by a person' });
+      const reply = await service.sendCommand({ type: 'cancel', task, reason: 'a person stopped it' });
       if (reply.type === 'cancelled') await awaitCancelInClaim(service, task);
       return { ...reply, task, title };
     },

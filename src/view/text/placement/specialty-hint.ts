@@ -14,7 +14,10 @@ export function correctSpecialties(names: readonly string[], offered: readonly s
 export function formatOfferCommands(specialties: readonly string[]): string {
   const named = specialties.filter((name) => name !== 'gpu');
   const start = `\`peer start${named.length > 0 ? ` --specialties ${named.join(',')}` : ''}\``;
-  return specialties.includes('gpu') ? `\`${configAddCommand('allowDevices', ['gpu'])}\` and ${start}` : start;
+  if (!specialties.includes('gpu')) return start;
+  // A restart keeps the options, so it cannot add a specialty.
+  const orRestart = named.length === 0 ? ' (`peer restart` if it runs already)' : '';
+  return `\`${configAddCommand('allowDevices', ['gpu'])}\` and ${start}${orRestart}`;
 }
 
 /** No PC learns whether another has `allowDevices`, so the advice covers both cases. */
