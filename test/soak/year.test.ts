@@ -26,14 +26,13 @@ const measuredAfter = [perReplacement, first, tasks];
 const settledMs = 70_000;
 /** Applies to each figure of `mostGrowth` from the first measurement on, so it includes the growth by design. */
 const mostTotalGrowth = 1.2;
-/** Applies from `first` on. A command's time varies more than the live objects, where a leak shows first. */
-const mostGrowth = { heapMb: 1.03, diskMb: 1.2, descriptors: 1.1, status: 1.2 };
+/** Applies from `first` on. A leak shows first in the live objects. */
+const mostGrowth = { heapMb: 1.03, diskMb: 1.2, descriptors: 1.1, statusKb: 1.2 };
 /**
  * The resident memory has no ratio, because it can grow without a leak when the allocator's heap fragments. A user
  * notices only what is missing for other programs, and this is 3 % of a laptop with 8 GB.
  */
 const mostMemoryMb = 250;
-const timedRuns = 20;
 /** Even a slow PC is through a year in small by then. */
 const limitMs = 12 * 3_600_000;
 
@@ -108,30 +107,18 @@ class Pc {
   }
 }
 
-async function timeOf(home: string, command: string): Promise<number> {
-  const begun = performance.now();
-  const { code, stderr } = await runCli([command], { PEER_HOME: home });
+/** The size of what `peer status` must fetch and show. Its time would depend on what else the machine is doing. */
+async function statusKbOf(home: string): Promise<number> {
+  const { code, stdout, stderr } = await runCli(['status', '--json'], { PEER_HOME: home });
   expect(code, stderr).toBe(0);
-  return performance.now() - begun;
-}
-
-/**
- * How long `peer status` takes, in units of the shortest command, so that it says nothing about this machine. Other
- * programs only make a command slower, so the fastest of several runs counts.
- */
-async function relativeTime(home: string): Promise<number> {
-  const fastest = { '--version': Number.POSITIVE_INFINITY, status: Number.POSITIVE_INFINITY };
-  for (let run = 0; run < timedRuns; run += 1)
-    for (const command of ['--version', 'status'] as const)
-      fastest[command] = Math.min(fastest[command], await timeOf(home, command));
-  return fastest.status / fastest['--version'];
+  return Buffer.byteLength(stdout) / 1_000;
 }
 
 /** What a peer needs. */
-async function figuresOf(pc: Pc): Promise<Usage & { readonly status: number }> {
+async function figuresOf(pc: Pc): Promise<Usage & { readonly statusKb: number }> {
   await delay(settledMs);
   const { type: _, ...usage } = await pc.ask({ type: 'usage' }, 'usage');
-  return { ...usage, status: await relativeTime(pc.home) };
+  return { ...usage, statusKb: await statusKbOf(pc.home) };
 }
 
 const rounded = (figures: object): string =>
