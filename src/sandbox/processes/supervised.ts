@@ -168,9 +168,12 @@ class Supervisor implements Spare {
     };
     this.#process.on('message', onMessage);
     const afterDeath = this.#exitReason.then(async (reason): Promise<CommandExit> => {
-      // The supervisor was killed before it could clean up, so kill the remaining processes here.
-      if (!isOver) await findProcessTree(request.mark).kill();
-      reportedRuns.delete(this);
+      // After this command's end, the report belongs to the supervisor's next command.
+      if (!isOver) {
+        // The supervisor was killed before it could clean up, so kill the remaining processes here.
+        await findProcessTree(request.mark).kill();
+        reportedRuns.delete(this);
+      }
       return exit ?? { type: 'not-started', reason };
     });
     this.#send(request);

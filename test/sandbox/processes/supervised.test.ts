@@ -319,7 +319,9 @@ describe('with a process list that shows no tags, no process is left', () => {
     expect(alive(mark)).toBe(0);
   });
 
-  testOnLinux('after the supervisor itself was killed', async () => {
+  testOnLinux.each([0, 1])('after the supervisor itself was killed, with %i earlier commands', async (earlierCount) => {
+    // The next command gets the supervisor that has just become free.
+    if (earlierCount > 0) await (await supervise(command('true'), () => {})).done;
     const { done } = await runUntagged(`${family} echo $PPID; wait`);
     await spreadOut();
     const line = await waitFor('its pid', () => findProcessTree(tag).scan().length > 0 && lines[0]);
