@@ -9,7 +9,7 @@ const noise: Readonly<Partial<Record<keyof Inventory, RegExp>>> = {
   descriptors: /^(?:pipe:|anon_inode:|\/dev\/null$)/,
   // The last depends on the system's npmrc.
   variables: /^(?:_|PWD|OLDPWD|SHLVL|npm_config_cafile)$/,
-  processes: /^(?:(?:ba)?sh|sleep)$/,
+  processes: /^(?:ba)?sh$/,
 };
 
 const variableParts: readonly (readonly [RegExp, string])[] = [

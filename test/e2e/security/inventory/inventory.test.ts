@@ -41,10 +41,11 @@ jobs:
         volumes: ['./database.sh:/docker-entrypoint-initdb.d/database.sh']
     steps:
       - uses: actions/checkout@v4
-      - run: sh server.sh & until [ -e /tmp/started ]; do sleep 0.1; done
+      - run: mkfifo /tmp/started; sh server.sh & read -r line < /tmp/started
       - run: sh test.sh
 `,
-  'server.sh': 'probe background; touch /tmp/started; exec tail -f /dev/null\n',
+  // The step waits on a pipe and does not poll. A `sleep` that is starting has libc open, and the probe would list that.
+  'server.sh': 'probe background; echo > /tmp/started; exec tail -f /dev/null\n',
   'test.sh': "probe check && echo 'ok 1 - works'\n",
 };
 
