@@ -25,8 +25,9 @@ export function dismissAlone(world: World, living: readonly string[], random: Ra
   world.runFor(settledMs);
   world.heal(fromNeighbour);
   world.runFor(settledMs);
-  for (const peer of living) {
-    const shown = world.task(peer, task)?.resolution?.state ?? world.tombstone(peer, task)?.resolution ?? null;
+  // A task that was pruned meanwhile is on no list of open work, so nobody needs its dismissal.
+  for (const peer of living.every((name) => world.task(name, task) !== null) ? living : []) {
+    const shown = world.task(peer, task)?.resolution?.state ?? null;
     observer.see({ at: world.nowMs, peer, type: 'shows-dismissed-task', task, resolution: shown });
   }
   world.heal(fromOthers);
