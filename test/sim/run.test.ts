@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag ci
 
 import { describe, expect, it } from 'vitest';
 import type { RunOptions } from './result.ts';

@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag ci
 
 /** The oracle is an uninterrupted run: an attempt that is interrupted at any moment must give people the same result. */
 import { isDeepStrictEqual } from 'node:util';

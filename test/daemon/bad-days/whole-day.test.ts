@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag ci
 
 /** `BAD_DAY_SEEDS=1-20` runs other seeds, each with ten issues. */
 import { expect, test } from 'vitest';

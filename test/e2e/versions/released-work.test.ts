@@ -1,5 +1,3 @@
-// @module-tag promise (what people have stored opens)
-
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';

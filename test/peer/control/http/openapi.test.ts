@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag ci
 
 import { Ajv2020, type ValidateFunction } from 'ajv/dist/2020.js';
 import addFormats from 'ajv-formats';

@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag ci
 
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
