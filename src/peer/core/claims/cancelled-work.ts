@@ -1,4 +1,4 @@
-import type { Checkpoint, SalvagedWork } from '../../../protocol/checkpoint.ts';
+import type { Checkpoint, SalvagedWork, SavedWork } from '../../../protocol/checkpoint.ts';
 import { isTerminal, type TaskState, terminalPhaseOf } from '../../../protocol/state.ts';
 import { type PeerId, type TaskId, wallMs } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
@@ -62,8 +62,11 @@ export class CancelledWork {
   accept({ replaces, saved, notes, asOf }: SalvagedWork, step: Step): boolean {
     const entry = this.#catalogue.get(saved.task);
     if (entry === undefined || !isStop(terminalPhaseOf(entry.state))) return false;
-    if (!isFromLastAttempt(entry.state, saved.checkpoint, saved.holders[0])) return false;
-    if (asOf > (entry.salvaged?.asOf ?? 0))
+    const isLast = ({ checkpoint, holders }: SavedWork): boolean =>
+      isFromLastAttempt(entry.state, checkpoint, holders[0]);
+    if (!isLast(saved)) return false;
+    // An earlier attempt's offer may have come before the cancel, and with a later date.
+    if (entry.salvaged === undefined || !isLast(entry.salvaged.saved) || asOf > entry.salvaged.asOf)
       this.#catalogue.annotate(saved.task, { salvaged: { replaces, saved, notes, asOf } }, step);
     return true;
   }

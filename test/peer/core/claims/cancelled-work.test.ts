@@ -87,23 +87,31 @@ it('a PC that wakes after the cancel does not replace the work of the next attem
     expect(newestWorkOf(world.task(name, task) ?? expect.unreachable())?.checkpoint.attempt).toBe(2);
 });
 
-it("a displaced worker's offer that arrives after the cancel does not replace the work of the next attempt", () => {
-  const { world, task, worker } = startWork(true);
-  const [other = ''] = others(world, worker);
-  world.sleep(worker);
-  world.until('another PC works', () => world.started.length === 2, 5 * minute);
-  world.command(other, { type: 'cancel', task, reason: 'enough' });
-  world.runFor(minute);
-  const { task: record, state } = world.task(other, task) ?? expect.unreachable();
-  const from = peerIdOf(worker);
-  const offer = {
-    key: record.body.key,
-    round: record.body.round,
-    replaces: state.checkpoint?.blob ?? null,
-    saved: { task, checkpoint: checkpointOf(3), holders: [from] },
-    notes: [],
-    asOf: world.wallMs(other),
-  };
-  world.input(other, { type: 'message', from, message: { type: 'salvaged', ...offer } });
-  expect(newestWorkOf(world.task(other, task) ?? expect.unreachable())?.checkpoint.attempt).toBe(2);
-});
+it.each(['before', 'after'])(
+  "a displaced worker's offer that arrives %s the cancel does not replace the work of the next attempt",
+  (when) => {
+    const { world, task, worker } = startWork(true);
+    world.sleep(worker);
+    world.until('another PC works', () => world.started.length === 2, 5 * minute);
+    const bystander = others(world, worker).find((name) => name !== world.started[1]?.name) ?? '';
+    const from = peerIdOf(worker);
+    const receiveOffer = (): void => {
+      const { task: record, state } = world.task(bystander, task) ?? expect.unreachable();
+      const offer = {
+        key: record.body.key,
+        round: record.body.round,
+        replaces: state.checkpoint?.blob ?? null,
+        saved: { task, checkpoint: checkpointOf(3), holders: [from] },
+        notes: [],
+        // A displaced worker dates its offer ahead.
+        asOf: wallMs(world.wallMs(bystander) + 15_000),
+      };
+      world.input(bystander, { type: 'message', from, message: { type: 'salvaged', ...offer } });
+    };
+    if (when === 'before') receiveOffer();
+    world.command(bystander, { type: 'cancel', task, reason: 'enough' });
+    world.runFor(minute);
+    if (when === 'after') receiveOffer();
+    expect(newestWorkOf(world.task(bystander, task) ?? expect.unreachable())?.checkpoint.attempt).toBe(2);
+  },
+);
