@@ -114,11 +114,16 @@ export const taskFootnotes = (tasks: readonly TaskJson[]): readonly string[] => 
   ...waitReasonLines(tasks),
 ];
 
+/** Returns a line that fits every task with the same reason and the same advice. */
+function toSharedReason(task: TaskJson): string | null {
+  if (task.waiting === null) return null;
+  const reason = `${statusWord(task)}: ${describeRefusal(task) ?? formatWaitReason(task.waiting)}`;
+  const advice = adviseOnWait(task, 'TASK');
+  return advice === null ? reason : `${reason}. ${advice}`;
+}
+
 function waitReasonLines(tasks: readonly TaskJson[]): readonly string[] {
-  const tasksByReason = Map.groupBy(
-    tasks,
-    (task) => task.waiting && `${statusWord(task)}: ${describeRefusal(task) ?? formatWaitReason(task.waiting)}`,
-  );
+  const tasksByReason = Map.groupBy(tasks, toSharedReason);
   tasksByReason.delete(null);
   return [...tasksByReason].map(([reason, waitingTasks]) => {
     const [first] = waitingTasks;
@@ -126,8 +131,7 @@ function waitReasonLines(tasks: readonly TaskJson[]): readonly string[] {
       return `${labelOf(first)} ${statusWord(first)}: ${explainWait(first)}`;
     const ids =
       waitingTasks.length <= maxListedIds ? waitingTasks.map(labelOf).join(', ') : `${waitingTasks.length} tasks`;
-    const advice = first === undefined ? null : adviseOnWait(first, 'TASK');
-    return `${ids} ${reason}${advice === null ? '' : `. ${advice}`}`;
+    return `${ids} ${reason}`;
   });
 }
 

@@ -97,6 +97,15 @@ describe('the list of tasks', () => {
     const views = ['a', 'b', 'c', 'd'].map((one) => makeView(one, { stalled }));
     expect(listed(80, ...views).slice(5)).toEqual(['', '4 tasks waiting: no PC has answered']);
   });
+
+  it("gives no task another task's advice, although both wait for the same reason", () => {
+    const stalled = { type: 'unreachable', electors: 3, unreachable: 2 } as const;
+    const views = [makeView('a', { stalled: { ...stalled, isFinishedHere: true } }), makeView('b', { stalled })];
+    expect(listed(null, ...views).slice(4)).toEqual([
+      expect.stringContaining('The work is finished on this PC.'),
+      expect.stringContaining('To continue without those PCs'),
+    ]);
+  });
 });
 
 describe.each([160, 80, 60])('%i columns are enough for', (columns) => {
