@@ -25,8 +25,8 @@ export function dismissAlone(world: World, living: readonly string[], random: Ra
   world.runFor(settledMs);
   world.heal(fromNeighbour);
   world.runFor(settledMs);
-  // A task that was pruned meanwhile is on no list of open work, so nobody needs its dismissal.
-  for (const peer of living.every((name) => world.task(name, task) !== null) ? living : []) {
+  // A peer that has pruned the task meanwhile does not list it as open work.
+  for (const peer of living.filter((name) => world.task(name, task) !== null)) {
     const shown = world.task(peer, task)?.resolution?.state ?? null;
     observer.see({ at: world.nowMs, peer, type: 'shows-dismissed-task', task, resolution: shown });
   }
