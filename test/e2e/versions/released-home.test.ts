@@ -21,7 +21,7 @@ import { AuthorScene } from '../mesh/absent-author.ts';
 import { beginWork, cloneIn, commitSchedules, inClone } from '../person.ts';
 import { Scene, slug } from '../support.ts';
 
-/** CI opens the state folders of the oldest and the latest release. The long run adds those in between. */
+/** CI updates from the latest release. The long run adds the older ones. */
 const whyNotOlder = whyNotReleased ?? (isLongRun ? null : leftToLongRun);
 
 /** Release 92942b66 was the first with members and costs. */
