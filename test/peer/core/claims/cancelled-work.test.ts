@@ -93,7 +93,7 @@ it.each(['before', 'after'])(
     const { world, task, worker } = startWork(true);
     world.sleep(worker);
     world.until('another PC works', () => world.started.length === 2, 5 * minute);
-    const bystander = others(world, worker).find((name) => name !== world.started[1]?.name) ?? '';
+    const bystander = others(world, worker).find((name) => name !== world.started[1]?.peer) ?? '';
     const from = peerIdOf(worker);
     const receiveOffer = (): void => {
       const { task: record, state } = world.task(bystander, task) ?? expect.unreachable();
