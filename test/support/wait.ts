@@ -2,13 +2,14 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 /** On a busy machine, the start of a peer may take fifty times as long as usual. */
 export const longPatienceMs = 600_000;
-const isUnattended = process.env.CI !== undefined || process.env.LONG_RUN !== undefined;
+/** The demo and the benchmarks also wait with this file, but they do not run in Vitest. */
+const isAttendedTest = 'VITEST' in process.env && !('CI' in process.env || 'LONG_RUN' in process.env);
 
 /**
  * How long to wait for a condition. Deadlines only end tests that hang, so this is the only one, for short and long waits.
  * A person who works on a test hears of a failure within a minute. TEST_PATIENCE_MS sets another time.
  */
-export const patientMs = Number(process.env.TEST_PATIENCE_MS ?? (isUnattended ? longPatienceMs : 60_000));
+export const patientMs = Number(process.env.TEST_PATIENCE_MS ?? (isAttendedTest ? 60_000 : longPatienceMs));
 
 /** Vitest's limits. They are longer than `patientMs`, because its error says what the test has waited for. */
 export const testLimits = { testTimeout: 3_600_000, hookTimeout: 3_600_000 };
