@@ -21,7 +21,7 @@ while [ $# -gt 1 ]; do
   shift
 done
 cat > /dev/null
-project=$CLAUDE_CONFIG_DIR/projects/$(printf %s "$PWD" | tr -c a-zA-Z0-9 -)
+project=\${CLAUDE_CONFIG_DIR:-$HOME/.claude}/projects/$(printf %s "$PWD" | tr -c a-zA-Z0-9 -)
 mkdir -p "$project"
 cat "$here/transcript.jsonl" >> "$project/$session.jsonl"
 echo hello >> greeting.txt

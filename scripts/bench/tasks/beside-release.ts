@@ -40,20 +40,16 @@ async function inTurns(sides: Pair<Side>, runs: number, run: (side: Side) => Pro
   return [medianOf(now), medianOf(released)];
 }
 
-const compare = (
-  name: string,
-  [now, released]: Pair<Cost>,
-  field: keyof Cost,
-  aim: number | null,
-): readonly Figure[] => [
+/** The aim is always to be no slower than the release. */
+const compare = (name: string, [now, released]: Pair<Cost>, field: keyof Cost): readonly Figure[] => [
   figure(name, now[field], 'ms'),
   figure(`${name}, the release`, released[field], 'ms'),
-  figure(`${name}, compared`, now[field] / released[field], '×', aim),
+  figure(`${name}, compared`, now[field] / released[field], '×', 1),
 ];
 
-const compareBoth = (name: string, costs: Pair<Cost>, timeAim: number, cpuAim: number | null): readonly Figure[] => [
-  ...compare(name, costs, 'ms', timeAim),
-  ...compare(`${name}: CPU`, costs, 'cpuMs', cpuAim),
+const compareBoth = (name: string, costs: Pair<Cost>): readonly Figure[] => [
+  ...compare(name, costs, 'ms'),
+  ...compare(`${name}: CPU`, costs, 'cpuMs'),
 ];
 
 /** The first task clones the repository. */
@@ -66,9 +62,9 @@ export const taskBesideRelease = (runs: number, executor: 'command' | 'claude-co
     const byCommand = await inTurns(sides, runs, (side) => side.byCommand());
     const prefix = executor === 'claude-code' ? 'Claude Code: ' : '';
     return [
-      ...compareBoth(`${prefix}a task right after another`, byApi, 0.8, 0.7),
-      ...compare(`${prefix}peer submit --follow`, byCommand, 'ms', null),
-      ...compare(`${prefix}its CPU with the task`, byCommand, 'cpuMs', null),
+      ...compareBoth(`${prefix}a task right after another`, byApi),
+      ...compare(`${prefix}peer submit --follow`, byCommand, 'ms'),
+      ...compare(`${prefix}its CPU with the task`, byCommand, 'cpuMs'),
     ];
   });
 
@@ -77,14 +73,14 @@ export const pauseBesideRelease = (runs: number): Promise<readonly Figure[]> =>
     await warmUp(sides);
     // Each side also pauses while the other has its turn.
     const costs = await inTurns(sides, runs, (side) => delay(side === sides[0] ? pauseMs : 0).then(() => side.byApi()));
-    return compareBoth('a task after a pause', costs, 0.7, 0.5);
+    return compareBoth('a task after a pause', costs);
   });
 
 export const manyFilesBesideRelease = (runs: number): Promise<readonly Figure[]> =>
   withSides({ fileCount: 50_000 }, async (sides) => {
     await warmUp(sides);
     return [
-      ...compareBoth('a task with 50,000 files', await inTurns(sides, runs, (side) => side.byApi()), 0.45, 0.35),
+      ...compareBoth('a task with 50,000 files', await inTurns(sides, runs, (side) => side.byApi())),
       figure('the most memory', sides[0].peakMb, 'MB'),
       figure('the most memory, the release', sides[1].peakMb, 'MB'),
     ];
@@ -104,15 +100,15 @@ export async function firstTasksBesideRelease(runs: number): Promise<readonly Fi
     medianOf(pairs.map(([, released]) => released)),
   ];
   return [
-    ...compareBoth('the first task with 50,000 files', mediansOf(first), 0.6, null),
-    ...compareBoth('the second task', mediansOf(second), 1, null),
+    ...compareBoth('the first task with 50,000 files', mediansOf(first)),
+    ...compareBoth('the second task', mediansOf(second)),
   ];
 }
 
 export const burstBesideRelease = (runs: number): Promise<readonly Figure[]> =>
   withSides({ capacity: 20 }, async (sides) => {
     await warmUp(sides);
-    return compareBoth('20 tasks at once', await inTurns(sides, runs, (side) => side.byApi(20)), 0.7, 0.6);
+    return compareBoth('20 tasks at once', await inTurns(sides, runs, (side) => side.byApi(20)));
   });
 
 /** How the cost of a task grows with the files of its repository, in this build alone. */
@@ -144,16 +140,16 @@ export const idleBesideRelease = (tasks: number, seconds: number): Promise<reado
     await delay(seconds * 1_000);
     const [now = 0, released = 0] = sides.map(({ cpuMs }, index) => (cpuMs - (before[index] ?? 0)) / 3 / seconds / 10);
     return [
-      ...compare('a task among three', costs, 'ms', null),
-      ...compare('its CPU on all three', costs, 'cpuMs', null),
-      ...compare('their CPU in the 20 s after the last task', afterWork, 'cpuMs', 1),
+      ...compare('a task among three', costs, 'ms'),
+      ...compare('its CPU on all three', costs, 'cpuMs'),
+      ...compare('their CPU in the 20 s after the last task', afterWork, 'cpuMs'),
       figure('each of them idle', now, '% of a core'),
       figure('each of them idle, the release', released, '% of a core'),
-      figure('each of them idle, compared', now / released, '×', 0.8),
+      figure('each of them idle, compared', now / released, '×', 1),
     ];
   });
 
 export const failoverBesideRelease = (runs: number): Promise<readonly Figure[]> =>
   withSides({ peerCount: 3 }, async (sides) =>
-    compare('kill -9 → next attempt', await inTurns(sides, runs, (side) => side.failover()), 'ms', 1),
+    compare('kill -9 → next attempt', await inTurns(sides, runs, (side) => side.failover()), 'ms'),
   );

@@ -6,8 +6,6 @@ import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { Mesh, type PeerProcess } from '../../../test/support/mesh.ts';
-import { releasedProgram } from '../../../test/support/programs/other-programs.ts';
-import { latestRelease } from '../../../test/support/programs/releases.ts';
 import { type Figure, figure, quantile } from '../figures.ts';
 import { type BenchProject, type GeneratedProject, generateProjects } from '../support/projects.ts';
 
@@ -55,19 +53,18 @@ interface TaskCost extends Cost {
 
 interface Round {
   readonly agent: Agent;
-  readonly now: TaskCost;
-  readonly released: TaskCost;
+  readonly task: TaskCost;
   readonly byHand: Cost;
 }
 
 /**
- * Gives each task to this build and to the latest release, and then does it by hand. Before that, somebody pushes one
- * commit. The first round, which installs and builds, is not counted.
+ * Gives each task to a peer, and then does it by hand. Before that, somebody pushes one commit. The first round, which
+ * installs and builds, is not counted.
  */
 async function compareWithHand(project: BenchProject, source: string, rounds: number): Promise<readonly Figure[]> {
   const args = ['--no-mdns', '--no-notify', '--command', toAgentCommand(project)];
   await using mesh = await Mesh.start([{ name: 'solo', args }]);
-  await using oldMesh = await Mesh.start([{ name: 'solo', args, program: releasedProgram(latestRelease) }]);
+  const peer = mesh.peer('solo');
   const [bare, mine] = [join(mesh.folder, 'project.git'), join(mesh.folder, 'mine')];
   await shell(mesh.folder, `git clone --quiet --bare '${source}' project.git`);
   await shell(mesh.folder, `git clone --quiet project.git other && git clone --quiet project.git mine`);
@@ -78,18 +75,15 @@ async function compareWithHand(project: BenchProject, source: string, rounds: nu
     await shell(join(mesh.folder, 'other'), `${edit(project.movedFile)} && ${commit} && git push --quiet`);
     // A whole task with an instant agent takes longer than its baseline run.
     const instant = measured.findLast((round) => round.agent === 'instant');
-    const waitSeconds = agent === 'instant' ? 0 : Math.ceil(instant?.released.seconds ?? 0);
-    const run = (one: Mesh) => runTask(one.peer('solo'), bare, agent, waitSeconds);
-    const [now, released] = [await run(mesh), await run(oldMesh)];
+    const waitSeconds = agent === 'instant' ? 0 : Math.ceil(instant?.task.seconds ?? 0);
+    const task = await runTask(peer, bare, agent, waitSeconds);
     const steps = toStepsByHand(project, agent, `hand-${measured.length}`);
-    const byHand = await measure(mesh.peer('solo'), () => shell(mine, steps));
-    measured.push({ agent, now, released, byHand });
+    const byHand = await measure(peer, () => shell(mine, steps));
+    measured.push({ agent, task, byHand });
   }
   // At its end, a mesh would search half a million files for credentials.
-  for (const one of [mesh, oldMesh]) {
-    await one.peer('solo').end();
-    await shell(one.folder, 'rm -rf mine solo/downloads');
-  }
+  await peer.end();
+  await shell(mesh.folder, 'rm -rf mine solo/downloads');
   return agents.flatMap((agent) => toFigures(project, agent, measured.slice(1)));
 }
 
@@ -135,36 +129,25 @@ function toFigures({ name, aims }: BenchProject, agent: Agent, all: readonly Rou
   const prefix = `${name}, ${agentNames[agent]}`;
   const median = (read: (round: Round) => number): number => quantile(rounds.map(read), 0.5);
   const byHand = median((round) => round.byHand.seconds);
-  const both = (what: string, field: keyof TaskCost) => [
-    figure(
-      `${prefix}: ${what}`,
-      median(({ now }) => now[field]),
-      's',
-    ),
-    figure(
-      `${prefix}: ${what}, the release`,
-      median(({ released }) => released[field]),
-      's',
-    ),
-  ];
+  const secondsOf = (field: keyof TaskCost): number => median(({ task }) => task[field]);
+  const toFigure = (what: string, field: keyof TaskCost) => figure(`${prefix}: ${what}`, secondsOf(field), 's');
   const compare = (what: string, field: keyof TaskCost, aim: number | null = null) => [
-    ...both(what, field),
-    figure(`${prefix}: compared with by hand`, median(({ now }) => now[field]) / byHand, '×', aim),
-    figure(`${prefix}: compared with by hand, the release`, median(({ released }) => released[field]) / byHand, '×'),
+    toFigure(what, field),
+    figure(`${prefix}: compared with by hand`, secondsOf(field) / byHand, '×', aim),
   ];
   const handFigure = figure(`${prefix}: by hand`, byHand, 's');
   if (agent !== 'instant') return [handFigure, ...compare("agent's end to done", 'sinceAgentsEnd', aims?.slow)];
   return [
     handFigure,
     ...compare('submit to done', 'seconds', aims?.instant),
-    ...both("agent's end to done", 'sinceAgentsEnd'),
+    toFigure("agent's end to done", 'sinceAgentsEnd'),
     figure(
       `${prefix}: CPU by hand`,
       median((round) => round.byHand.cpu),
       's',
     ),
-    ...both('CPU outside the sandbox', 'cpu'),
-    ...both('CPU afterwards', 'cpuAfterwards'),
+    toFigure('CPU outside the sandbox', 'cpu'),
+    toFigure('CPU afterwards', 'cpuAfterwards'),
   ];
 }
 
