@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag ci
 
 import { execFile } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag ci
 
 import { describe, expect, test, vi } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';

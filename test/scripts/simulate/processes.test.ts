@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag ci
 
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

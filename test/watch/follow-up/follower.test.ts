@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag ci
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag ci
 
 import { describe, expect, test } from 'vitest';
 import { Followed, minute } from './followed.ts';

@@ -1,5 +1,4 @@
 // @module-tag slow
-// @module-tag ci
 
 import { expect, test } from 'vitest';
 import type { Job } from '../../../../src/protocol/agent.ts';
