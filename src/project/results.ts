@@ -2,7 +2,15 @@
 
 import type { LimitError } from '../base/evidence-limits.ts';
 import type { CheckCause } from '../protocol/check-causes.ts';
-import type { BrowserRequest, Pipeline, Service, Step, TestRun, ToolRequest } from './pipeline.ts';
+import {
+  type BrowserRequest,
+  type Pipeline,
+  type Service,
+  type Step,
+  stepIdsOf,
+  type TestRun,
+  type ToolRequest,
+} from './pipeline.ts';
 
 /** By the id of their job. */
 export type Results = Readonly<Record<string, JobResult>>;
@@ -72,6 +80,8 @@ export interface TestCount {
   readonly passed: number | null;
   /** Undefined if a runner does not tell, and no other has skipped a test. */
   readonly skipped?: number | undefined;
+  /** The tests that a filter of the command has left out. Undefined if the runner does not tell, or runs only a shard. */
+  readonly deselected?: number | undefined;
   /** Absent unless a runner has reported failures. */
   readonly failed?: number;
   /** The files that have reported no test. The runner has counted each as one passed test. Absent if there are none. */
@@ -207,6 +217,9 @@ export const listSteps = (results: Results): readonly StepResult[] =>
 export const findStep = (results: Results, id: string): StepResult | undefined =>
   listSteps(results).find((step) => step.id === id);
 
+export const stepsOf = (strategy: readonly TestRun[], results: Results): readonly StepResult[] =>
+  stepIdsOf(strategy).flatMap((id) => findStep(results, id) ?? []);
+
 /** Returns the detected builds that have failed in the jobs of a strategy. */
 export const listFailedBuilds = (strategy: readonly TestRun[], results: Results): readonly StepResult[] =>
   strategy.flatMap(({ jobId }) => results[jobId]?.steps ?? []).filter(({ builtForId }) => builtForId !== undefined);
@@ -216,10 +229,6 @@ export const hasPassed = (step: StepResult | undefined): boolean => step?.type =
 /** Unlike the exit code, this is not set by a coverage threshold. */
 export const failsTests = (step: StepResult): boolean =>
   step.type === 'failed' && Boolean(step.tests?.failed || step.failure.summary.unloadedFiles?.length);
-
-/** A file that has reported no test is no passed test. */
-export const passesAnyTest = ({ tests }: StepResult): boolean =>
-  (tests?.passed ?? 0) > (tests?.silentFiles?.length ?? 0);
 
 /** Whatever a step is called, it runs tests if it counts them. */
 export const runsTests = ({ role, tests }: StepResult): boolean => role === 'test' || tests !== null;

@@ -20,13 +20,21 @@ export type Endings = Readonly<Record<string, Ending>>;
 const listBlockedHosts = (ending: Ending): readonly string[] =>
   typeof ending === 'string' ? [] : [ending.blocked ?? [], ending.unnamed ?? []].flat();
 
-function toStepResult({ id, name, folder, role }: Step, ending: Ending): StepResult {
-  const { exit, output, blocked } = typeof ending === 'string' ? { exit: 0, output: ending, blocked: '' } : ending;
+function readOutput(output: string) {
   const reader = new OutputReader(['/code/widgets'], () => {});
   for (const line of output.split('\n')) reader.push(line);
-  const { tests, summary } = reader.end();
+  return reader.end();
+}
+
+/** Generated cases have the same outputs many times. */
+const readings = new Map<string, ReturnType<typeof readOutput>>();
+
+function toStepResult({ id, name, folder, role }: Step, ending: Ending): StepResult {
+  const { exit, output, blocked } = typeof ending === 'string' ? { exit: 0, output: ending, blocked: '' } : ending;
+  const { tests, summary, endsInFailure } = readings.getOrInsertComputed(output, readOutput);
   const step = { id, name, folder, role, tests };
-  if (exit === 0) return { ...step, type: role === 'test' && tests?.passed === 0 ? 'no-tests' : 'passed' };
+  if (exit === 0 && !endsInFailure)
+    return { ...step, type: role === 'test' && tests?.passed === 0 ? 'no-tests' : 'passed' };
   const failure: CommandFailure = {
     stage: role,
     command: name,

@@ -14,9 +14,9 @@ import {
   isChangeAtFault,
   listWaitingChecks,
   oldFailuresOf,
+  type ShownCounts,
   shownCountsOf,
   shownResultOfCheck,
-  type Tally,
   toVerifiedFlag,
   type Verdict,
 } from '../../project/judge/verdict.ts';
@@ -59,11 +59,11 @@ const describeFailure = (one: FailureReport): string => `${label(one.command, on
 
 export const describeBase = ({ branch, commit }: Base): string => `${inlineCode(branch)} at ${commit.slice(0, 10)}`;
 
-const describeTally = ({ passed, skipped }: Tally): string =>
+const describeCounts = ({ passed, skipped }: ShownCounts): string =>
   `${passed} passing${skipped > 0 ? ` and ${skipped} skipped` : ''}`;
 
 const describeTestCounts = ({ before, after }: NonNullable<Verdict['testCounts']>): string =>
-  `${describeTally(after)}, instead of ${describeTally(before)}`;
+  `${describeCounts(after)}, instead of ${describeCounts(before)}`;
 
 const isAboutCounts = ({ code }: TestProblem): boolean => code === 'removed' || code === 'own-tests-skipped';
 

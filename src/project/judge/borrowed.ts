@@ -3,10 +3,11 @@
  * it (rule W6 in docs/internals/protocol.md).
  */
 import { awaitsAuthorCode } from '../../protocol/watching/merging.ts';
-import { findStep, hasPassed, type StepResult } from '../results.ts';
+import { findStep, hasPassed, type StepResult, stepsOf } from '../results.ts';
 import { type BorrowedCommand, testCommandIdOf } from '../settings.ts';
+import { totalsOf } from '../tally.ts';
 import { hasRunTests } from './step.ts';
-import { countOf, type SuiteInput, type SuiteJudgement, stepsOf } from './suite.ts';
+import type { SuiteInput, SuiteJudgement } from './suite.ts';
 import {
   type BorrowedCheck,
   blamesChange,
@@ -31,7 +32,7 @@ function findOutcome(
   // A change that calls a new host must not get to a PC that allows the host.
   const isNewFailure = failedSteps.some(({ id }) => findStep(input.start, id)?.type !== 'failed');
   if (row?.cause?.code === 'blocked-host' && isNewFailure) return { outcome: 'failed' };
-  if (borrowed.lacksLentFile && failedSteps.length === 0 && countOf(steps, 'skipped'))
+  if (borrowed.lacksLentFile && failedSteps.length === 0 && totalsOf(steps).skipped)
     return { outcome: 'waiting', cause: { code: skippedTestsCode, subject: '' } };
   if (row?.result === 'removed') return { outcome: 'failed' };
   if (row?.result === 'passed') return { outcome: 'passed' };

@@ -16,6 +16,7 @@ import {
   type Results,
   type StepResult,
 } from '../results.ts';
+import { compareSteps } from '../tally.ts';
 import { compareSummaries } from './failures.ts';
 import { type CheckReport, createVerdict, isChangeAtFault, toProblemSubject, type Verdict } from './verdict.ts';
 
@@ -66,23 +67,21 @@ function describeFaults(faults: readonly string[], { pipeline, change, start }: 
   };
 }
 
-const passedOf = (step: StepResult | undefined): number => step?.tests?.passed ?? 0;
-
 const lacksSame = (step: StepResult, before: StepResult | undefined): boolean =>
   browserFaultsOf(step).length > 0 && browserFaultsOf(step).every((fault) => browserFaultsOf(before).includes(fault));
 
 /** Returns why a step could not test the change. Null if it had its browser, or has lost tests that do without. */
 export function findBrowserCause(step: FailedStep, input: BrowserInput): CheckCause | null {
   const [faults, before] = [browserFaultsOf(step), findStep(input.start, step.id)];
-  const hasLostTests = lacksSame(step, before) && passedOf(step) < passedOf(before);
+  const hasLostTests = lacksSame(step, before) && !compareSteps(before, step).confirmsPasses;
   return faults.length === 0 || hasLostTests ? null : describeFaults(faults, input).cause;
 }
 
 /** Whether the step shows as much about the change as it would about any other. */
 function isNoWorse(step: FailedStep, before: StepResult | undefined): boolean {
-  if (before?.type !== 'failed' || !lacksSame(step, before) || passedOf(step) < passedOf(before)) return false;
+  if (before?.type !== 'failed' || !lacksSame(step, before) || !compareSteps(before, step).confirmsPasses) return false;
   // Where some tests work, a new failure may be that of a new test without its browser, or a fault of the change.
-  return passedOf(step) === 0 || compareSummaries(step.failure.summary, before.failure.summary).type !== 'worse';
+  return !step.tests?.passed || compareSummaries(step.failure.summary, before.failure.summary).type !== 'worse';
 }
 
 /** `testIds` are the steps that decide. */

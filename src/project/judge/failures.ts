@@ -2,6 +2,7 @@ import { oneLine } from '../../base/lines.ts';
 import { memoize } from '../../base/memoize.ts';
 import { ecosystems } from '../../ecosystems/table.ts';
 import type { CommandFailure, FailedStep, FailureSummary } from '../results.ts';
+import { compareSteps } from '../tally.ts';
 import type { FailureReport } from './verdict.ts';
 
 /** Where a line is known to hold a test's name. ESLint's `✖ 3 problems` does not. */
@@ -155,10 +156,6 @@ function findDifference(now: FailureSummary, before: FailureSummary): Difference
   return added.length === 0 ? { type: 'same' } : { type: 'worse', added };
 }
 
-/** A run that was stopped has not counted all its failures. */
-const failsMoreTests = ({ tests }: FailedStep, before: FailedStep): boolean =>
-  before.tests !== null && before.failure.exitCode !== null && (tests?.failed ?? 0) > (before.tests.failed ?? 0);
-
 /**
  * Equal failures prove nothing about tests that did not run. A test program may have aborted earlier, or a linter before
  * it may have failed. So tests are comparable only if both runs say how far they came.
@@ -167,8 +164,10 @@ export function compareFailures(step: FailedStep, before: FailedStep): Differenc
   const { stage, summary } = step.failure;
   if (stage !== before.failure.stage) return { type: 'unclear' };
   const difference = compareSummaries(summary, before.failure.summary);
-  if (difference.type !== 'worse' && failsMoreTests(step, before)) return { type: 'worse', added: [] };
+  const { failed, confirmsPasses } = compareSteps(before, step);
+  // A run that was stopped has not counted all its failures.
+  const failsMoreTests = failed === 'more' && before.failure.exitCode !== null;
+  if (difference.type !== 'worse' && failsMoreTests) return { type: 'worse', added: [] };
   if (difference.type !== 'same' || (stage !== 'test' && before.tests === null)) return difference;
-  const hasComeAsFar = step.tests !== null && (step.tests.passed ?? 0) >= (before.tests?.passed ?? 0);
-  return hasComeAsFar ? difference : { type: 'unclear' };
+  return step.tests !== null && confirmsPasses ? difference : { type: 'unclear' };
 }

@@ -15,6 +15,7 @@ import {
   type PartialInstall,
   type Results,
   type StepResult,
+  stepsOf,
 } from '../results.ts';
 import { collectBlockedHosts, findBlockedSetup } from './blocked-hosts.ts';
 import { excuseUnstartedSuites, withBorrowedChecks, withoutWaits } from './borrowed.ts';
@@ -25,15 +26,14 @@ import { collectOldFailures, listFailingOnBoth } from './old-failures.ts';
 import { findSkipProblem, withSkippedOwnTests } from './skipped-tests.ts';
 import { type Judgement, judgeStep } from './step.ts';
 import {
-  compareCounts,
   isLeftToCi,
   isOrdinaryCheck,
   judgeSuite,
   type SuiteInput,
   type SuiteJudgement,
-  stepsOf,
   toRowCounts,
   toSetupFields,
+  toTestCounts,
 } from './suite.ts';
 import { type CheckReport, createVerdict, type FailureReport, toProblemSubject, type Verdict } from './verdict.ts';
 
@@ -71,7 +71,7 @@ export function judge(input: JudgeInput): Verdict {
   const environment = listEnvironment(testJobs, change);
   const hasDatabase = testJobs.some(({ id }) => change[id]?.services.some(({ type }) => type === 'running'));
   const oldFailure = suites.find(({ hold }) => hold?.problem === verdict.problem)?.hold?.failures[0];
-  const testCounts = compareCounts(suites, input);
+  const testCounts = toTestCounts(suites, input);
   const detailed: Verdict = {
     ...verdict,
     ...(uncounted && { uncountedTestFiles: uncounted.paths }),

@@ -1,8 +1,9 @@
 /** A new test that the test command never reads passes like one that works. Only the counts show the difference. */
 import { posix } from 'node:path';
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
-import { listSteps, runsTests } from '../results.ts';
-import { countGain, type SuiteInput, type SuiteJudgement, stepsOf } from './suite.ts';
+import { listSteps, runsTests, stepsOf } from '../results.ts';
+import { gainsFewerThan, tallyOf } from '../tally.ts';
+import type { SuiteInput, SuiteJudgement } from './suite.ts';
 import type { CheckReport } from './verdict.ts';
 
 const maxRows = 3;
@@ -22,14 +23,16 @@ export function findUncountedTestFiles(
 ): { readonly paths: readonly string[]; readonly rows: readonly CheckReport[] } | null {
   const { addedTestFiles, deletedTestFiles, changedPaths, change } = input;
   const strategies = suites.filter(({ hasPassed }) => hasPassed).map(({ strategy }) => strategy);
-  const gain = strategies.reduce((sum, strategy) => sum + countGain(strategy, input), 0);
-  const paths = addedTestFiles.filter((path) => isSource(path) && (gain === 0 || isNamedAsTest(path)));
+  if (strategies.some((strategy) => tallyOf(strategy, input).reported === 'unknown')) return null;
+  const hasNoGain = tallyOf(strategies.flat(), input).reported === 'same';
+  const paths = addedTestFiles.filter((path) => isSource(path) && (hasNoGain || isNamedAsTest(path)));
   // Each new file must add a test, unless it is an old one with a new name.
-  if (!(gain + deletedTestFiles.length < paths.length) || paths.length === 0) return null;
+  if (paths.length === 0 || !gainsFewerThan(strategies.flat(), input, paths.length - deletedTestFiles.length))
+    return null;
   // Tests may have moved from an old file into a new one, and another job may have run the new file.
   const editsOldFiles = changedPaths.some((path) => isTestFile(path) && !addedTestFiles.includes(path));
   const ownSteps = stepsOf(strategies.flat(), change);
   const hasOtherTests = listSteps(change).some((step) => runsTests(step) && !ownSteps.includes(step));
-  const certain = gain === 0 && !editsOldFiles && !hasOtherTests ? paths.slice(0, maxRows) : [];
+  const certain = hasNoGain && !editsOldFiles && !hasOtherTests ? paths.slice(0, maxRows) : [];
   return { paths, rows: certain.map((name) => ({ name, folder: '', result: 'no-tests' })) };
 }

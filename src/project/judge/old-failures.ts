@@ -1,10 +1,11 @@
 /** Collects what a person needs to know about tests that fail without the change too. None of it decides anything. */
 
 import { clip } from '../../base/lines.ts';
-import { findStep, listSteps, type Results, type StepResult, skippedScriptsWarning } from '../results.ts';
+import { findStep, listSteps, type Results, type StepResult, skippedScriptsWarning, stepsOf } from '../results.ts';
+import { areEqual, compareSteps, totalsOf } from '../tally.ts';
 import { findNewlyBlockedHost } from './blocked-hosts.ts';
 import { bareLinesOf, listErrors, listTestNames } from './failures.ts';
-import { type SuiteInput, type SuiteJudgement, stepsOf, sumCounts } from './suite.ts';
+import type { SuiteInput, SuiteJudgement } from './suite.ts';
 import type { FailureReport, Verdict } from './verdict.ts';
 
 /** The agent of `peer doctor --fix` gets this many. People see fewer. */
@@ -29,7 +30,7 @@ function haveSameTests(a: StepResult, b: StepResult): boolean {
   const failedNames = new Set(listFailedTests(a));
   const signs = [
     a.folder === b.folder,
-    a.tests !== null && JSON.stringify(a.tests) === JSON.stringify(b.tests),
+    a.tests !== null && areEqual(compareSteps(a, b)) && compareSteps(a, b).failed === 'same',
     listFailedTests(b).some((name) => failedNames.has(name)),
   ];
   return signs.filter(Boolean).length >= 2;
@@ -66,19 +67,18 @@ export function collectOldFailures(
       .some((strategy) => strategy.some((other) => haveSameTests(other, step)));
   // Tests that lack a new download count as not run, whatever they print.
   const lacksDownload = (step: StepResult) => step.type === 'failed' && findNewlyBlockedHost(step, input);
-  const counts = steps.filter((step) => !isRepeat(step) && !lacksDownload(step)).map(({ tests }) => tests);
+  const { passed, failed } = totalsOf(steps.filter((step) => !isRepeat(step) && !lacksDownload(step)));
   const names = listFailingOnBoth(steps, start);
   const namedSteps = listSteps(change).filter(
     (step) => step.type === 'failed' && step.failure.command === named.command && step.folder === named.folder,
   );
   // If some tests pass, the step that failed before them may have nothing to do with their errors.
-  const haveTestsPassed = counts.some((count) => count?.passed);
-  const errors = [...(haveTestsPassed ? [] : namedSteps.slice(0, 1)), ...steps].flatMap((step) =>
+  const errors = [...(passed ? [] : namedSteps.slice(0, 1)), ...steps].flatMap((step) =>
     step.type === 'failed' ? listErrors(step.failure) : [],
   );
   return {
-    passed: sumCounts(counts, 'passed'),
-    failed: sumCounts(counts, 'failed'),
+    passed,
+    failed,
     names: names.slice(0, maxNames),
     omittedNames: Math.max(0, names.length - maxNames),
     errors: withSkippedScripts([...new Set(errors)], change),

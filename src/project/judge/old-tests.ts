@@ -4,10 +4,11 @@
  */
 import { needsApproval } from '../../protocol/checks.ts';
 import { formatWithFolder, type TestRun } from '../pipeline.ts';
-import { hasPassed, listFailedBuilds, type Results, runsTests, type StepResult } from '../results.ts';
+import { hasPassed, listFailedBuilds, type Results, runsTests, type StepResult, stepsOf } from '../results.ts';
+import { tallyOf } from '../tally.ts';
 import { bareLinesOf } from './failures.ts';
 import { isBlamed, isFailedDownload, judgeStep } from './step.ts';
-import { chooseStrategy, hasLostCount, type SuiteInput, skipsMore, stepsOf } from './suite.ts';
+import { chooseStrategy, hasLostCount, type SuiteInput } from './suite.ts';
 import { hasPassedChecks, toProblemSubject, type Verdict } from './verdict.ts';
 
 type Outcome = Omit<NonNullable<Verdict['oldTests']>, 'paths'>;
@@ -16,7 +17,7 @@ export const noResult: Outcome = { result: 'unknown', failureLines: [] };
 
 /** Whether tests have gone quiet, which the sources alone can cause. After a failed install they have not started. */
 export const seemsWeakened = (strategy: readonly TestRun[], input: SuiteInput): boolean =>
-  skipsMore(strategy, input) ||
+  tallyOf(strategy, input).skipped === 'more' ||
   (hasLostCount(strategy, input) && stepsOf(strategy, input.change).every(({ type }) => type !== 'failed'));
 
 /** A failed install, a lack of time or a blocked host says nothing about the tests. */
@@ -47,7 +48,8 @@ export function judgeOldTests(strategy: readonly TestRun[], old: Results, input:
   });
   if (outcomes.some(({ result }) => result === 'fail'))
     return { result: 'fail', failureLines: outcomes.flatMap(({ failureLines }) => failureLines) };
-  const isWhole = steps.length > 0 && !skipsMore(strategy, input, old) && !hasLostCount(strategy, input);
+  const skipsMore = tallyOf(strategy, input, old).skipped === 'more';
+  const isWhole = steps.length > 0 && !skipsMore && !hasLostCount(strategy, input);
   return isWhole && outcomes.every(({ result }) => result === 'pass') ? noFailure : noResult;
 }
 

@@ -4,8 +4,9 @@
  */
 import type { CheckProblem } from '../../protocol/check-causes.ts';
 import { formatWithFolder, stepIdsOf, type TestRun, usualStrategyOf } from '../pipeline.ts';
-import { failsTests, hasPassed, passesAnyTest, runsTests, type StepResult } from '../results.ts';
-import { countGain, countOf, type SuiteInput, type SuiteJudgement, skipsMore, stepsOf } from './suite.ts';
+import { failsTests, hasPassed, runsTests, type StepResult, stepsOf } from '../results.ts';
+import { compareCounts, countsOf, isNoGain, passesAnyTest, tallyOf } from '../tally.ts';
+import type { SuiteInput, SuiteJudgement } from './suite.ts';
 import { toProblemSubject } from './verdict.ts';
 
 const cause = { code: 'own-tests-skipped', subject: '' } as const;
@@ -19,8 +20,10 @@ function skipsChangedFiles(strategy: readonly TestRun[], { change }: SuiteInput)
 }
 
 /** Whether no more tests pass than on the base commit, and either more are skipped, or all of the changed test files. */
-export const skipsNewTests = (strategy: readonly TestRun[], input: SuiteInput): boolean =>
-  countGain(strategy, input) <= 0 && (skipsMore(strategy, input) || skipsChangedFiles(strategy, input));
+export function skipsNewTests(strategy: readonly TestRun[], input: SuiteInput): boolean {
+  const { reported, skipped } = tallyOf(strategy, input);
+  return isNoGain(reported) && (skipped === 'more' || skipsChangedFiles(strategy, input));
+}
 
 /**
  * Lists the passed steps that may run the same tests as `strategy` under other conditions, such as a job with a database. The
@@ -40,14 +43,16 @@ export function listOtherTestRuns(strategy: readonly TestRun[], { pipeline, chan
 }
 
 function skipsOwnTests(strategy: readonly TestRun[], input: SuiteInput): boolean {
-  const skipped = countOf(stepsOf(strategy, input.change), 'skipped') ?? 0;
+  const ownCounts = countsOf(stepsOf(strategy, input.change));
   // An edited test adds to no count. Without a narrow run, only fewer skipped tests speak for the other job.
   const runsEditedTests = (step: StepResult): boolean =>
-    step.narrowRun ? passesAnyTest(step.narrowRun) : (step.tests?.skipped ?? skipped) < skipped;
-  const hasRunThem = (run: TestRun): boolean =>
-    !skipsMore([run], input) &&
-    (countGain([run], input) > 0 ||
-      (!skipsMore(strategy, input) && stepsOf([run], input.change).some(runsEditedTests)));
+    step.narrowRun ? passesAnyTest(step.narrowRun) : compareCounts(ownCounts, [step.tests]).skipped === 'fewer';
+  const hasRunThem = (run: TestRun): boolean => {
+    const { skipped, reported } = tallyOf([run], input);
+    if (skipped === 'more') return false;
+    if (reported === 'more') return true;
+    return tallyOf(strategy, input).skipped !== 'more' && stepsOf([run], input.change).some(runsEditedTests);
+  };
   return skipsNewTests(strategy, input) && !listOtherTestRuns(strategy, input).some(hasRunThem);
 }
 

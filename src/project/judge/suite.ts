@@ -18,16 +18,28 @@ import {
   type Results,
   runsTests,
   type StepResult,
-  type TestCount,
+  stepsOf,
 } from '../results.ts';
+import {
+  addUp,
+  compareCounts,
+  compareSteps,
+  countsOf,
+  findLargestRun,
+  isNoLoss,
+  listCountsBefore,
+  listSilentFiles,
+  type TallyInput,
+  type Totals,
+  tallyOf,
+  totalsOf,
+} from '../tally.ts';
 import { bareLinesOf, compareFailures, findTestName, listTestNames, namesFailedTest } from './failures.ts';
 import { findFailedService, findMissingProgram, isBlamed, type Judgement, judgeStep } from './step.ts';
-import { type CheckReport, toProblemSubject, type Verdict } from './verdict.ts';
+import { type CheckReport, type ShownCounts, toProblemSubject, type Verdict } from './verdict.ts';
 
-export interface SuiteInput extends Comparison {
+export interface SuiteInput extends Comparison, TallyInput {
   readonly pipeline: Pipeline;
-  /** By step id, the counts of tests that have passed on the base commit's tree. It is all that memory can say. */
-  readonly counts: Readonly<Record<string, TestCount | null>>;
   /** It decides only where the counts cannot. */
   readonly deletesTestFiles: boolean;
   readonly addedTestFiles: readonly string[];
@@ -48,75 +60,33 @@ export interface SuiteJudgement {
   };
 }
 
-export const stepsOf = (strategy: readonly TestRun[], results: Results): readonly StepResult[] =>
-  stepIdsOf(strategy).flatMap((id) => findStep(results, id) ?? []);
+const toShownCounts = ({ passed, skipped, deselected }: Totals): ShownCounts => ({
+  passed: passed ?? 0,
+  skipped: skipped ?? 0,
+  ...(deselected && { deselected }),
+});
 
-/** A missing count is not zero, so the sum is null unless some step has one. */
-export function sumCounts(
-  counts: readonly (TestCount | null | undefined)[],
-  key: 'passed' | 'skipped' | 'failed',
-): number | null {
-  const known = counts.flatMap((count) => count?.[key] ?? []);
-  return known.length === 0 ? null : known.reduce((sum, count) => sum + count, 0);
+export function toRowCounts(steps: readonly StepResult[]): Partial<CheckReport> {
+  const { passed: passedCount, skipped: skippedCount } = toShownCounts(totalsOf(steps));
+  const runs = steps.filter(({ tests }) => tests);
+  const largest = runs.length > 1 && findLargestRun(runs);
+  return { passedCount, skippedCount, ...(largest && { largestRun: toShownCounts(totalsOf([largest])) }) };
 }
-
-export const countOf = (steps: readonly StepResult[], key: 'passed' | 'skipped'): number | null =>
-  sumCounts(
-    steps.map(({ tests }) => tests),
-    key,
-  );
-
-export function toRowCounts(
-  steps: readonly StepResult[],
-): Pick<CheckReport, 'passedCount' | 'skippedCount' | 'largestRun'> {
-  const runs = steps.flatMap(({ tests }) =>
-    tests ? [{ passed: tests.passed ?? 0, skipped: tests.skipped ?? 0 }] : [],
-  );
-  return {
-    passedCount: countOf(steps, 'passed') ?? 0,
-    skippedCount: countOf(steps, 'skipped') ?? 0,
-    ...(runs.length > 1 && { largestRun: runs.reduce((a, b) => (b.passed > a.passed ? b : a)) }),
-  };
-}
-
-export const listCountsBefore = (strategy: readonly TestRun[], { start, counts }: SuiteInput) =>
-  stepIdsOf(strategy).map((id) => {
-    const step = findStep(start, id);
-    return step === undefined ? counts[id] : step.tests;
-  });
-
-/** Returns the count of the starting commit. */
-export const countBefore = (
-  strategy: readonly TestRun[],
-  input: SuiteInput,
-  key: 'passed' | 'skipped',
-): number | null => sumCounts(listCountsBefore(strategy, input), key);
-
-/** A file that has reported no test is no passed test. An unknown count gives NaN, which shows nothing. */
-const countReported = (counts: readonly (TestCount | null | undefined)[]): number =>
-  (sumCounts(counts, 'passed') ?? Number.NaN) - counts.flatMap((count) => count?.silentFiles ?? []).length;
-
-/** How many more tests pass than on the base commit. */
-export const countGain = (strategy: readonly TestRun[], input: SuiteInput): number =>
-  countReported(stepsOf(strategy, input.change).map(({ tests }) => tests)) -
-  countReported(listCountsBefore(strategy, input));
 
 /** Whether tests are lost, even if files that report no test hide that in the total. */
 export const hidesLostTests = (strategy: readonly TestRun[], input: SuiteInput): boolean =>
-  countGain(strategy, input) < 0 || endsBeforeTests(strategy, input);
+  tallyOf(strategy, input).reported === 'fewer' || endsBeforeTests(strategy, input);
 
 /**
  * A file that reports no test may be a plain script of assertions. But if it had tests before the change, it now ends
  * before they run.
  */
 function endsBeforeTests(strategy: readonly TestRun[], input: SuiteInput): boolean {
-  const [now, before] = [stepsOf(strategy, input.change).map(({ tests }) => tests), listCountsBefore(strategy, input)];
-  if (sumCounts(now, 'passed') === null || !sumCounts(before, 'passed')) return false;
-  const filesOf = (counts: typeof before) => counts.flatMap((count) => count?.silentFiles ?? []);
-  const [filesNow, filesBefore] = [filesOf(now), filesOf(before)];
+  const { before, after } = tallyOf(strategy, input);
+  if (after.passed === null || !before.passed) return false;
   // The runner may name the compiled file, in another folder.
   const addedNames = new Set(input.addedTestFiles.map((path) => posix.parse(path).name));
-  const oldFiles = new Set(filesBefore);
+  const oldFiles = new Set(listSilentFiles(listCountsBefore(strategy, input)));
   // A script that fails is reported under its path too.
   const oldFailures = stepsOf(strategy, input.start).flatMap((step) =>
     step.type === 'failed' ? bareLinesOf(step.failure) : [],
@@ -125,7 +95,7 @@ function endsBeforeTests(strategy: readonly TestRun[], input: SuiteInput): boole
     !oldFiles.has(path) &&
     !addedNames.has(posix.parse(path).name) &&
     !oldFailures.some((line) => findTestName([line]) === path);
-  return filesNow.some(hadTests);
+  return listSilentFiles(countsOf(stepsOf(strategy, input.change))).some(hadTests);
 }
 
 const hasEnded = (step: StepResult | undefined): boolean =>
@@ -189,10 +159,10 @@ function hasEnoughTests(strategy: readonly TestRun[], suite: Suite, input: Suite
   const counts = stepsOf(strategy, change)
     .flatMap(({ tests }) => tests ?? [])
     .filter(({ ecosystems }) => ecosystem === null || ecosystems.length === 0 || ecosystems.includes(ecosystem));
-  const others = [change, start].map((results) => countOf(stepsOf(primaryStrategy, results), 'passed') ?? 0);
-  return (
-    counts.length > 0 && (sumCounts(counts, 'passed') ?? 1) >= Math.max(1, ...(harmsNoTest(suite, input) ? [] : others))
-  );
+  if (counts.length === 0 || addUp(counts).passed === 0) return false;
+  const covers = (results: Results) =>
+    compareCounts(countsOf(stepsOf(primaryStrategy, results)), counts).confirmsPasses;
+  return [change, start].every(covers) || harmsNoTest(suite, input);
 }
 
 /** Whether the primary strategy has run all tests on both commits, fails the same ones, and passes no fewer. */
@@ -203,7 +173,7 @@ function harmsNoTest({ primaryStrategy, isOneWholeRun }: Suite, input: SuiteInpu
     listTestNames(bareLinesOf(failure)).toSorted().join('\n'),
   );
   const haveEnded = [now, before].every(({ failure, tests }) => failure.exitCode !== null && tests?.failed);
-  const failsSameTests = names !== '' && names === oldNames && now.tests?.failed === before.tests?.failed;
+  const failsSameTests = names !== '' && names === oldNames && compareSteps(before, now).failed === 'same';
   return (
     haveEnded &&
     failsSameTests &&
@@ -227,8 +197,8 @@ export const chooseStrategies = (input: SuiteInput): readonly TestRun[] =>
 
 /** An unknown number of skipped tests is not zero if a service has failed. */
 function maySkip(strategy: readonly TestRun[], { change }: SuiteInput): boolean {
-  const skipped = countOf(stepsOf(strategy, change), 'skipped');
-  return skipped === null ? strategy.some(({ jobId }) => findFailedService(change[jobId])) : skipped > 0;
+  const { skipped } = totalsOf(stepsOf(strategy, change));
+  return skipped === null ? strategy.some(({ jobId }) => findFailedService(change[jobId])) : skipped !== 0;
 }
 
 /** Returns what must run to its end before the suite can be judged, as far as the results so far tell. */
@@ -326,7 +296,7 @@ function judgeTests(strategy: readonly TestRun[], suite: Suite, input: SuiteInpu
 /** If no test has passed after a failed build, the build's error tells more than theirs. */
 function findStoppingBuild(strategy: readonly TestRun[], input: SuiteInput): JudgedStep | undefined {
   const [step] = listFailedBuilds(strategy, input.change);
-  const hasNoPass = !passes(strategy, input.change) && !countOf(stepsOf(strategy, input.change), 'passed');
+  const hasNoPass = !passes(strategy, input.change) && !tallyOf(strategy, input).after.passed;
   return step && hasNoPass ? { step, ...judgeStep(step, input) } : undefined;
 }
 
@@ -392,51 +362,42 @@ function explain(
 }
 
 function hasLostTests(strategy: readonly TestRun[], { serviceRuns }: Suite, input: SuiteInput): boolean {
-  const steps = stepsOf(strategy, input.change);
-  const before = countBefore(strategy, input, 'passed');
-  const after = steps.some((step) => step.role === 'test' && hasPassed(step)) ? countOf(steps, 'passed') : 0;
-  if (before === null || after === null) return !after && input.deletesTestFiles;
-  const isUncounted = (step: StepResult) => step.role === 'test' && hasPassed(step) && !step.tests?.passed;
-  if ((input.deletesTestFiles && steps.some(isUncounted)) || hidesLostTests(strategy, input)) return true;
+  const { before, passed, skipped, listed } = tallyOf(strategy, input);
+  const passedSteps = stepsOf(strategy, input.change).filter((step) => step.role === 'test' && hasPassed(step));
+  if (passedSteps.length === 0 && before.passed) return true;
+  const isCounted = passedSteps.length > 0 && passedSteps.every(({ tests }) => tests?.passed);
+  if (input.deletesTestFiles && !isCounted) return true;
+  if (passed === 'fewer' || hidesLostTests(strategy, input)) return true;
   // A test that skips itself here is one that a job with a service runs.
-  if (serviceRuns.length > 0 && after + countSkipGain(strategy, input) < before) return true;
+  if (serviceRuns.length > 0 && listed === 'fewer') return true;
   // A failing test that was fixed adds to the count. One that was deleted or skipped does not.
   const wasRed = stepsOf(strategy, input.start).some(({ type }) => type === 'failed');
-  return after < before || (after === before && wasRed && (input.deletesTestFiles || skipsMore(strategy, input)));
+  return wasRed && passed === 'same' && (input.deletesTestFiles || skipped === 'more');
 }
 
 /** Whether a person can see which tests are lost: the diff removes them, or the runner reports them as skipped. */
 function isOrdinaryRemoval(strategy: readonly TestRun[], input: SuiteInput): boolean {
   const { change, changedPaths, addedTestFiles } = input;
+  const { skipped, listed } = tallyOf(strategy, input);
   const editsTests = changedPaths.some((path) => mayHoldTests(path) && !addedTestFiles.includes(path));
-  const isVisible =
-    editsTests || (skipsMore(strategy, input) && countGain(strategy, input) + countSkipGain(strategy, input) >= 0);
+  const isVisible = editsTests || (skipped === 'more' && isNoLoss(listed));
   return isVisible && passes(strategy, change) && !endsBeforeTests(strategy, input) && !hasLostCount(strategy, input);
 }
 
 /** Without counts, each deleted file stands for one test. */
 const countRemovedTests = (strategy: readonly TestRun[], input: SuiteInput): number =>
-  Math.max(1, -countGain(strategy, input) || input.deletedTestFiles.length);
+  tallyOf(strategy, input).lostCount || input.deletedTestFiles.length || 1;
 
-const countSkipGain = (strategy: readonly TestRun[], input: SuiteInput, results = input.change): number =>
-  (countOf(stepsOf(strategy, results), 'skipped') ?? Number.NaN) -
-  (countBefore(strategy, input, 'skipped') ?? Number.NaN);
-
-export const skipsMore = (strategy: readonly TestRun[], input: SuiteInput, results = input.change): boolean =>
-  countSkipGain(strategy, input, results) > 0;
-
-/** Adds up the suites that lose tests, or else those that pass with more skipped tests. */
-export function compareCounts(suites: readonly SuiteJudgement[], input: SuiteInput): Verdict['testCounts'] {
+/** Adds up the suites that lose tests, or else those that pass while more tests do not run. */
+export function toTestCounts(suites: readonly SuiteJudgement[], input: SuiteInput): Verdict['testCounts'] {
   const losing = suites.filter(({ hold }) => hold?.problem.code === 'removed');
-  const skipping = suites.filter((one) => one.hasPassed && skipsMore(one.strategy, input));
+  const skipping = suites.filter((one) => one.hasPassed && tallyOf(one.strategy, input).unrun === 'more');
   const strategy = (losing.length > 0 ? losing : skipping).flatMap((one) => one.strategy);
-  const steps = stepsOf(strategy, input.change);
-  const [passedBefore, passed] = [countBefore(strategy, input, 'passed'), countOf(steps, 'passed')];
-  if (passedBefore === null || passed === null) return undefined;
-  const before = { passed: passedBefore, skipped: countBefore(strategy, input, 'skipped') ?? 0 };
-  const after = { passed, skipped: countOf(steps, 'skipped') ?? 0 };
+  const { before, after, passed, unrun } = tallyOf(strategy, input);
   // The loss may lie with a runner that counts nothing.
-  return after.passed < before.passed || after.skipped !== before.skipped ? { before, after } : undefined;
+  const showsDifference = passed === 'fewer' || unrun === 'more' || unrun === 'fewer';
+  if (passed === 'unknown' || !showsDifference) return undefined;
+  return { before: toShownCounts(before), after: toShownCounts(after) };
 }
 
 /**
@@ -446,7 +407,7 @@ export function compareCounts(suites: readonly SuiteJudgement[], input: SuiteInp
 export const hasLostCount = (strategy: readonly TestRun[], input: SuiteInput): boolean =>
   stepsOf(strategy, input.change).every(({ tests }) => tests === null) &&
   stepsOf(strategy, input.start).every(hasPassed) &&
-  Boolean(countBefore(strategy, input, 'passed'));
+  Boolean(tallyOf(strategy, input).before.passed);
 
 /** Skipped is not passed: every job of the project that has a service must have passed here, with all that CI gives it. */
 function findSkipGap({ serviceRuns }: Suite, { pipeline, change }: SuiteInput): CheckProblem | undefined {

@@ -1,15 +1,8 @@
 import { listOtherTestRuns, skipsNewTests } from '../judge/skipped-tests.ts';
-import {
-  chooseStrategy,
-  countBefore,
-  countOf,
-  hidesLostTests,
-  listCountsBefore,
-  skipsMore,
-  stepsOf,
-} from '../judge/suite.ts';
+import { chooseStrategy, hidesLostTests } from '../judge/suite.ts';
 import { jobsOf, type Pipeline, type Suite, stepIdsOf, usualStrategyOf } from '../pipeline.ts';
-import { findStep } from '../results.ts';
+import { findStep, stepsOf } from '../results.ts';
+import { listCountsBefore, tallyOf } from '../tally.ts';
 import { hasAnyStep, toCount } from './jobs.ts';
 import type { PlannedJob, PlanState } from './state.ts';
 
@@ -48,9 +41,8 @@ function listUncountedIds(suite: Suite, state: PlanState): readonly string[] {
     .flatMap((job) => job.steps)
     .filter(({ id, role }) => stepIdsOf(strategy).includes(id) && (role === 'test' || findStep(change, id)?.tests))
     .map(({ id }) => id);
-  const hasFewer = (countOf(steps, 'passed') ?? 0) < (countBefore(strategy, state, 'passed') ?? 0);
-  const mayHaveLostTests =
-    steps.length > 0 && (hasFewer || skipsMore(strategy, state) || hidesLostTests(strategy, state));
+  const { confirmsPasses, unrun } = tallyOf(strategy, state);
+  const mayHaveLostTests = steps.length > 0 && (!confirmsPasses || unrun === 'more' || hidesLostTests(strategy, state));
   const isNeeded =
     mayHaveLostTests ||
     (mustPass ? edits.tests.some(({ editsOldTests }) => editsOldTests) : testIds.some((id) => !(id in counts)));

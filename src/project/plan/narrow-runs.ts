@@ -7,16 +7,8 @@
  * proof, and the proof has the code for that of the old tests. That spares two builds.
  */
 import { stepIdsOf } from '../pipeline.ts';
-import {
-  failsTests,
-  findStep,
-  hasPassed,
-  isTimeout,
-  lacksInstall,
-  passesAnyTest,
-  type Results,
-  type StepResult,
-} from '../results.ts';
+import { failsTests, findStep, hasPassed, isTimeout, lacksInstall, type Results, type StepResult } from '../results.ts';
+import { isNarrowRunSmall, passesAnyTest, replaceChangedFiles } from '../tally.ts';
 import { findEnded, type PlannedStrategy, type PlanState, type Run, toKey } from './state.ts';
 
 const passesTests = (step: StepResult | undefined): boolean =>
@@ -78,17 +70,14 @@ function isConclusive(run: PlannedStrategy, results: Results, state: PlanState):
   });
 }
 
-/** Up to four narrow runs replace two whole ones. */
-const savesTime = (step: StepResult | undefined): boolean =>
-  2 * (step?.narrowRun?.tests?.passed ?? 0) <= (step?.tests?.passed ?? 0);
-
 /** Returns the run that is due or has decided: the narrow one, or `whole`. Null while the change's own run must still tell. */
 export function chooseWidth(whole: PlannedStrategy, state: PlanState): PlannedStrategy | null {
   const ids = stepIdsOf(whole.strategy).filter((id) => state.narrowableIds.includes(id));
   if (ids.some((id) => !findStep(state.change, id))) return null;
   const narrowIds = ids.filter((id) => {
     const step = findStep(state.change, id);
-    return hasPassedNarrowly(step) && savesTime(step);
+    // Up to four narrow runs replace two whole ones.
+    return hasPassedNarrowly(step) && isNarrowRunSmall(step);
   });
   if (narrowIds.length === 0) return whole;
   const run = { ...whole, key: toKey('narrow', whole.key, narrowIds), narrowIds };
@@ -98,10 +87,9 @@ export function chooseWidth(whole: PlannedStrategy, state: PlanState): PlannedSt
 
 /** Adds the counts of the files that have not run, as the change's run has them. */
 function widen(step: StepResult, onChange: StepResult | undefined): StepResult {
-  const [whole, narrow] = [onChange?.tests, onChange?.narrowRun?.tests];
-  if (!whole || !narrow || isTimeout(step) || lacksInstall(step)) return step;
-  const add = (key: 'passed' | 'skipped'): number => (step.tests?.[key] ?? 0) + (whole[key] ?? 0) - (narrow[key] ?? 0);
-  const widened = { ...step, tests: { ...whole, ...step.tests, passed: add('passed'), skipped: add('skipped') } };
+  const tests = replaceChangedFiles(onChange, step.tests);
+  if (tests === null || isTimeout(step) || lacksInstall(step)) return step;
+  const widened = { ...step, tests };
   return passesAllTests(step, onChange?.narrowRun) ? { ...widened, type: 'passed' } : widened;
 }
 

@@ -1,10 +1,10 @@
 /** When the base commit's tests run on the change. `judge/old-tests.ts` says why. */
 import { judgeOldTests, noResult, requireCount, seemsWeakened } from '../judge/old-tests.ts';
-import { chooseStrategies, chooseStrategy, findNeededRuns, stepsOf } from '../judge/suite.ts';
+import { chooseStrategies, chooseStrategy, findNeededRuns } from '../judge/suite.ts';
 import type { Verdict } from '../judge/verdict.ts';
 import { isUnaffectedBy, type Suite, stepIdsOf, type TestRun, usualStrategyOf } from '../pipeline.ts';
 import { listEditedPaths } from '../read/test-edits.ts';
-import { failsTests, hasPassed, type StepResult } from '../results.ts';
+import { failsTests, hasPassed, type StepResult, stepsOf } from '../results.ts';
 import { withoutFailedInstalls } from './job-parts.ts';
 import { chooseWidth, findWholeResults } from './narrow-runs.ts';
 import { findEnded, type PlannedStrategy, type PlanState, toKey } from './state.ts';

@@ -26,10 +26,10 @@
 import { judge } from '../judge/judge.ts';
 import { withCheckErrors } from '../judge/retest.ts';
 import { isBlamed } from '../judge/step.ts';
-import { chooseStrategy, stepsOf } from '../judge/suite.ts';
+import { chooseStrategy } from '../judge/suite.ts';
 import { isChangeAtFault, type Verdict } from '../judge/verdict.ts';
 import type { Job, Suite } from '../pipeline.ts';
-import { createEmptyResult, type JobResult, lacksInstall, type Results } from '../results.ts';
+import { createEmptyResult, type JobResult, lacksInstall, type Results, stepsOf } from '../results.ts';
 import { orderJobs, tooSlow } from './allowance.ts';
 import { planCounts } from './counts.ts';
 import { collectResult, hasAnyStep, listTestIds, planBrowserComparisons, planJobs } from './jobs.ts';

@@ -5,10 +5,19 @@ import { isChangeLog } from '../../git/workspace/merging/change-log.ts';
 import { isDocument } from '../../git/workspace/review-order.ts';
 import { describeFirstError } from '../judge/failures.ts';
 import { isOwnFailure } from '../judge/old-tests.ts';
-import { chooseStrategies, countBefore, countOf, skipsMore, stepsOf } from '../judge/suite.ts';
+import { chooseStrategies } from '../judge/suite.ts';
 import type { Verdict } from '../judge/verdict.ts';
 import { isUnaffectedBy, jobsOf, stepIdsOf } from '../pipeline.ts';
-import { findStep, isTimeout, type Results, type StepResult } from '../results.ts';
+import { findStep, isTimeout, type Results, type StepResult, stepsOf } from '../results.ts';
+import {
+  compareCounts,
+  compareSteps,
+  countsOf,
+  isNoLoss,
+  leavesTestsUnrun,
+  listCountsBefore,
+  tallyOf,
+} from '../tally.ts';
 import { allowanceMsOf } from './allowance.ts';
 import { withoutFailedInstalls } from './job-parts.ts';
 import { hasAnyStep, toCount } from './jobs.ts';
@@ -26,10 +35,8 @@ const listKeptTestPaths = ({ changedPaths, deletedTestFiles }: PlanState): reado
 const listPassedTests = (state: PlanState): readonly StepResult[] =>
   stepsOf(chooseStrategies(state), state.change).filter(({ role, type }) => role === 'test' && type === 'passed');
 
-/** An unknown count gives NaN, which is neither a gain nor the lack of one. */
-const countNewTests = (state: PlanState): number =>
-  (countOf(listPassedTests(state), 'passed') ?? Number.NaN) -
-  (countBefore(chooseStrategies(state), state, 'passed') ?? Number.NaN);
+const addsPasses = (state: PlanState): boolean =>
+  compareCounts(listCountsBefore(chooseStrategies(state), state), countsOf(listPassedTests(state))).passed === 'more';
 
 /** A suite without a changed test would only repeat its run on the base commit. */
 function withoutUnaffectedSuites(state: PlanState): PlanState {
@@ -50,7 +57,7 @@ export function planProof(whole: PlanState, mayPass: boolean): Finding & { reado
   if (listKeptTestPaths(state).length === 0) {
     if (!mayPass) return {};
     // An old test that starts to pass raises the count too.
-    if (!failsOnBase && countNewTests(state) > 0) return { whyNoProof: 'inseparable' };
+    if (!failsOnBase && addsPasses(state)) return { whyNoProof: 'inseparable' };
     return edits.mayHideTests ? {} : { proof: 'no-new-tests' };
   }
   if (!mayPass) return { whyNoProof: 'not-verified' };
@@ -81,16 +88,19 @@ export function planProof(whole: PlanState, mayPass: boolean): Finding & { reado
  * Whether the failure on the old code may be that of a file whose tests the change's run has skipped: such a file fails as soon
  * as it imports something new. Its skipped tests are then missing from the count.
  */
-function mayBeSkipped({ id, tests }: StepResult, state: PlanState): boolean {
-  const skipped = findStep(state.change, id)?.tests?.skipped ?? 0;
-  return (tests?.skipped ?? 0) < skipped && !haveChangedTestsRun(state);
+const mayBeSkipped = (failed: StepResult, state: PlanState): boolean =>
+  !keepsUnrunTests(failed, state) && !haveChangedTestsRun(state);
+
+function keepsUnrunTests(step: StepResult, { change }: PlanState): boolean {
+  const onChange = findStep(change, step.id);
+  return !leavesTestsUnrun(onChange) || isNoLoss(compareSteps(onChange, step).unrun);
 }
 
 /** Whether the change has added tests and skips no more, or its narrow runs pass and skip none. */
 function haveChangedTestsRun(state: PlanState): boolean {
-  if (countNewTests(state) > 0 && !skipsMore(chooseStrategies(state), state)) return true;
+  if (addsPasses(state) && tallyOf(chooseStrategies(state), state).unrun !== 'more') return true;
   const steps = listPassedTests(state);
-  return steps.some(hasPassedNarrowly) && steps.every(({ narrowRun }) => !narrowRun?.tests?.skipped);
+  return steps.some(hasPassedNarrowly) && steps.every(({ narrowRun }) => !leavesTestsUnrun(narrowRun));
 }
 
 /** No test has failed on the old code. That says something only if the new tests were among those that ran. */
@@ -100,13 +110,14 @@ function judgePass(results: Results, state: PlanState): Finding {
   const editsManifest = changedPaths.some((path) =>
     ecosystems.some(({ markerFilePattern }) => markerFilePattern.test(basename(path))),
   );
-  const haveAllPassed = listPassedTests(state).every(({ id, tests }) => {
-    const step = findStep(results, id);
-    return step?.type === 'passed' && (tests?.passed ? (step.tests?.passed ?? 0) >= tests.passed : !editsManifest);
+  const haveAllPassed = listPassedTests(state).every((onChange) => {
+    const step = findStep(results, onChange.id);
+    const hasRunAll = onChange.tests?.passed ? compareSteps(onChange, step).confirmsPasses : !editsManifest;
+    return step?.type === 'passed' && hasRunAll;
   });
   if (!haveAllPassed) return { whyNoProof: 'not-run' };
   if (edits.mayHideTests) return { whyNoProof: 'inseparable' };
   // A test that adds nothing to the count may be skipped, or belong to another command, such as that of the browser tests.
   if (!haveChangedTestsRun(state)) return { whyNoProof: 'not-confirmed' };
-  return { proof: 'passes-without', ...(countNewTests(state) > 0 && { addsTests: true }) };
+  return { proof: 'passes-without', ...(addsPasses(state) && { addsTests: true }) };
 }

@@ -4,9 +4,10 @@
  * such counts. At any sign that the stand-in runs less, the own command runs too.
  */
 import { hasRunTests, isBlamed } from '../judge/step.ts';
-import { hidesLostTests, listCountsBefore, skipsMore, stepsOf } from '../judge/suite.ts';
+import { hidesLostTests } from '../judge/suite.ts';
 import { isChecking, type StandIn, type Suite, stepIdsOf } from '../pipeline.ts';
-import { createEmptyResult, findStep, lacksInstall } from '../results.ts';
+import { createEmptyResult, findStep, lacksInstall, stepsOf } from '../results.ts';
+import { areEqual, compareCounts, gainsAtLeast, listCountsBefore, tallyOf } from '../tally.ts';
 import { hasAnyStep } from './jobs.ts';
 import type { PlanState } from './state.ts';
 
@@ -33,15 +34,16 @@ function judgeStandIn({ primaryStrategy, standIn }: SuiteWithStandIn, state: Pla
 
   const [own, ofCi] = listCountsBefore(both, state);
   if ([own, ofCi].some((count) => count !== undefined && !count?.passed)) return 'refuted';
-  if (own && ofCi && (own.passed !== ofCi.passed || own.skipped !== ofCi.skipped)) return 'refuted';
+  if (own && ofCi && !areEqual(compareCounts([own], [ofCi]))) return 'refuted';
 
   if (step === undefined) return 'open';
   // Whatever the own command would say, the change fails.
   if (isBlamed(step, state)) return 'holds';
+  if (step.type !== 'passed' || !step.tests?.passed) return 'refuted';
+  const tally = tallyOf([standIn], state);
   // A new file that adds no test may be one that only the own command reads.
-  const expected = (ofCi?.passed ?? 1) + (ofCi ? edits.addedTestFiles.length : 0);
-  if (step.type !== 'passed' || (step.tests?.passed ?? 0) < expected) return 'refuted';
-  if (skipsMore([standIn], state) || hidesLostTests([standIn], state)) return 'refuted';
+  if (ofCi && !gainsAtLeast(tally, edits.addedTestFiles.length)) return 'refuted';
+  if (tally.unrun === 'more' || hidesLostTests([standIn], state)) return 'refuted';
   return own && ofCi ? 'holds' : 'open';
 }
 
