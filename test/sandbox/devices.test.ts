@@ -16,8 +16,9 @@ import { loginIn, placesIn, sandboxesFor, whyNoSandbox, writeCli } from './suppo
 const reason = await whyNoSandbox();
 
 const nvidia = ['nvidia0', 'nvidia1', 'nvidiactl', 'nvidia-uvm', 'nvidia-uvm-tools', 'nvidia-caps/nvidia-cap2'];
-const computeNodes = [...nvidia, 'kfd', 'dri/renderD128', 'dxg'];
-const allNodes = [...computeNodes, 'kvm', 'nvidia-modeset', 'dri/card0', 'fb0'];
+const jetson = ['nvmap', 'nvgpu/igpu0/ctrl', 'nvhost-gpu', 'nvhost-ctrl-gpu'];
+const computeNodes = [...nvidia, ...jetson, 'kfd', 'dri/renderD128', 'dxg'];
+const allNodes = [...computeNodes, 'kvm', 'nvidia-modeset', 'dri/card0', 'fb0', 'nvhost-vi'];
 const look = `for node in ${allNodes.join(' ')}; do head -c 1 /dev/$node > /dev/null 2>&1 && echo $node; done`;
 
 describe.skipIf(reason !== null)(reason ?? 'the devices of a sandbox', () => {
@@ -94,6 +95,15 @@ describe.skipIf(reason !== null)(reason ?? 'the devices of a sandbox', () => {
     const { run } = await open(['gpu']);
     const files = 'class/drm/renderD128/device/vendor bus/pci/devices/lan/net/eth0/address module/nvidia/initstate';
     expect(await run(`cd /sys && cat ${files} 2> /dev/null`)).toEqual(['intel']);
+  });
+
+  it.for([
+    ['kfd', ['HIP_VISIBLE_DEVICES', 'CUDA_VISIBLE_DEVICES', 'GPU_DEVICE_ORDINAL']],
+    ['dxg', ['HSA_ENABLE_DXG_DETECTION', 'HIP_VISIBLE_DEVICES', 'HSA_OVERRIDE_GFX_VERSION', 'GPU_DEVICE_ORDINAL']],
+  ] as const)('of an AMD card at %s come with the variables of ROCm', async ([node, names]) => {
+    addNodes([node]);
+    for (const name of names) vi.stubEnv(name, '1');
+    expect(await (await open(['gpu'])).run(`printenv ${names.join(' ')}`)).toEqual(names.map(() => '1'));
   });
 
   it('come with no library folder that an agent could fill', async () => {

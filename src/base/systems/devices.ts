@@ -25,6 +25,16 @@ interface DeviceKind {
 }
 
 const processorFiles = 'devices/system/{cpu,memory,node}';
+const cudaVariables = ['CUDA_VISIBLE_DEVICES', 'CUDA_DEVICE_ORDER', 'CUDA_HOME', 'CUDA_PATH', 'LD_LIBRARY_PATH'];
+/** HIP selects its cards by CUDA's variable too. */
+const rocmVariables = [
+  'ROCR_VISIBLE_DEVICES',
+  'HIP_VISIBLE_DEVICES',
+  'CUDA_VISIBLE_DEVICES',
+  'GPU_DEVICE_ORDINAL',
+  'HSA_OVERRIDE_GFX_VERSION',
+  'ROCM_PATH',
+];
 
 const table = {
   gpu: {
@@ -35,15 +45,17 @@ const table = {
       {
         nodes: ['nvidia[0-9]*', 'nvidiactl', 'nvidia-uvm', 'nvidia-uvm-tools', 'nvidia-caps/*'],
         systemFiles: ['module/nvidia*', 'bus/pci/devices', 'bus/pci/drivers/nvidia/*:*', processorFiles],
-        variables: ['CUDA_VISIBLE_DEVICES', 'CUDA_DEVICE_ORDER', 'CUDA_HOME', 'CUDA_PATH', 'LD_LIBRARY_PATH'],
+        variables: cudaVariables,
         isForComputing: true,
         lateNode: { name: 'nvidia-uvm', command: ['nvidia-modprobe', '-u', '-c=0'] },
       },
+      // A Jetson needs these beside NVIDIA's usual nodes. Its other `nvhost-` nodes are for cameras and video.
+      { nodes: ['nvmap', 'nvgpu/igpu0/*', 'nvhost-ctrl', 'nvhost-*gpu'], variables: cudaVariables },
       // AMD's ROCm
       {
         nodes: ['kfd'],
         systemFiles: ['module/amdgpu', 'class/kfd', 'devices/virtual/kfd', processorFiles],
-        variables: ['ROCR_VISIBLE_DEVICES', 'HIP_VISIBLE_DEVICES', 'HSA_OVERRIDE_GFX_VERSION', 'ROCM_PATH'],
+        variables: rocmVariables,
         isForComputing: true,
       },
       // AMD and Intel. Without these files, Mesa silently computes in software.
@@ -51,8 +63,8 @@ const table = {
         nodes: ['dri/renderD*'],
         systemFiles: ['dev/char', 'class/drm', 'class/drm/renderD*/device', 'bus/pci/devices'],
       },
-      // WSL keeps its libraries below /usr, which every sandbox has.
-      { nodes: ['dxg'], variables: ['CUDA_VISIBLE_DEVICES', 'CUDA_HOME', 'LD_LIBRARY_PATH'] },
+      // WSL keeps its libraries below /usr, which every sandbox has. ROCm 7.2 finds no card there without the last variable.
+      { nodes: ['dxg'], variables: [...cudaVariables, ...rocmVariables, 'HSA_ENABLE_DXG_DETECTION'] },
     ],
   },
   kvm: { drivers: [{ nodes: ['kvm'] }] },
