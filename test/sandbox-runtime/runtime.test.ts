@@ -1,7 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readlinkSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
+import { userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, inject, it, onTestFinished } from 'vitest';
+import { shellQuote } from '../../src/base/console-text.ts';
 import { openRuntime } from '../../src/sandbox/open-sandboxes.ts';
 import { supervise } from '../../src/sandbox/processes/supervised.ts';
 import { makeRepository, person, useFolder } from '../agents/support.ts';
@@ -43,7 +45,7 @@ async function confine(script: string) {
   return sandbox.confine({ ...command, processTag: crypto.randomUUID() }, needs, places);
 }
 
-it('the profile for macOS opens the Keychain and every port of localhost, and not the check of certificates', async () => {
+it('the profile for macOS opens the Keychain’s service and every port of localhost, and not the check of certificates', async () => {
   const { args } = await confine('true');
   // The runtime builds the profile on any system. Only a Mac could show what the profile does.
   const printProfile = `Object.defineProperty(process, 'platform', { value: 'darwin' });
@@ -56,6 +58,33 @@ it('the profile for macOS opens the Keychain and every port of localhost, and no
   expect(profile).toContain('(allow mach-lookup (global-name "com.apple.SecurityServer"))');
   expect(profile).toContain('(allow network-outbound (remote ip "localhost:*"))');
   expect(profile).not.toContain('com.apple.trustd');
+});
+
+it('a command on a Mac cannot read an item of the Keychain', async ({ skip }) => {
+  skip(process.platform !== 'darwin', 'only macOS has a Keychain');
+  const security = (...args: string[]): string => execFileSync('/usr/bin/security', args, { encoding: 'utf8' });
+  // A keychain of the test's own, in the folder of the login keychain. The person's items are never touched.
+  const keychain = join(
+    userInfo().homedir,
+    'Library',
+    'Keychains',
+    `issue-mesh-test-${crypto.randomUUID()}.keychain-db`,
+  );
+  const password = 'made-up-password';
+  security('create-keychain', '-p', 'test', keychain);
+  onTestFinished(() => void security('delete-keychain', keychain));
+  security('unlock-keychain', '-p', 'test', keychain);
+  // As with the token of `gh`, the program `security` creates the item, and may therefore read it without a prompt.
+  security('add-generic-password', '-a', 'ann', '-s', 'made-up-service', '-w', password, keychain);
+  const read = ['find-generic-password', '-s', 'made-up-service', '-w', keychain];
+  expect(security(...read).trim()).toBe(password);
+
+  const lines: string[] = [];
+  const confined = await confine(`/usr/bin/security ${read.map(shellQuote).join(' ')}; echo "exit code $?"`);
+  await (await supervise(confined, (line) => lines.push(line))).done;
+  expect(lines.join('\n')).not.toContain(password);
+  // From 126 up, the program has not run or has crashed, which would show nothing.
+  expect(Number(/^exit code (\d+)$/m.exec(lines.join('\n'))?.[1])).toSatisfy((code: number) => code > 0 && code < 126);
 });
 
 it.runIf(process.platform === 'linux')('a command reads /var, has its own localhost, and no Unix sockets', async () => {
