@@ -47,6 +47,7 @@ export const environmentVariables: Readonly<Record<string, string>> = {
   'NPM_CONFIG_USERCONFIG, PIP_EXTRA_INDEX_URL, NETRC':
     'Settings for your [private registries](sandbox.md#private-registries). The peer also reads similar variables.',
   'CONDARC, MAMBARC': 'The settings file that micromamba uses when it installs [tools](setup.md#tools-and-versions).',
+  PEER_MANUAL_START: 'Used internally by the peer. Do not set it.',
   PEER_WATCHDOG: 'Used internally by the peer. Do not set it.',
   NO_COLOR: 'Any value turns colored output off.',
 };

@@ -1,6 +1,7 @@
 import { type AgentName, modelNameVariables } from '../../base/agents/profiles.ts';
 import type { Confine, LoginNeeds } from '../../sandbox/sandbox.ts';
 import { type PersonalConfig, readPersonalConfig } from '../specialists/personal.ts';
+import { isRejectedKey } from './claude-code/settings.ts';
 import type { AgentDescriptor, ExecutorOptions } from './descriptor.ts';
 import type { Executor, LaunchContext, UnusableReason } from './executor.ts';
 import { agentDescriptors, agentRegistry } from './registry.ts';
@@ -12,6 +13,8 @@ export interface ExecutorConfig extends ExecutorOptions {
   readonly executor: ExecutorName;
   /** Which parts of the user's personal agent setup to load, such as `skills`. Defaults to none. */
   readonly personal?: readonly string[];
+  /** True if nobody could choose an agent now, as in a service or after an update. */
+  readonly isUnattended?: boolean;
 }
 
 /** Explains why no agent can run on this PC. */
@@ -23,7 +26,10 @@ export interface NoExecutor {
 export interface ExecutorChoiceFailure extends NoExecutor {
   /** Possible fixes. Any one of them is enough. */
   readonly fixes: readonly string[];
-  /** True if the user asked for a specific executor and it has a permanent problem. The peer then refuses to start. */
+  /**
+   * True if the peer refuses to start: the user asked for a specific executor and it has a permanent problem, or `auto`
+   * needs the user to choose who pays.
+   */
   readonly isFatal: boolean;
 }
 
@@ -136,15 +142,43 @@ export async function chooseExecutor(config: ExecutorConfig): Promise<ChosenExec
   const skipped: SkippedExecutor[] = [];
   for (const descriptor of agentDescriptors.filter(({ isAutoCandidate }) => isAutoCandidate)) {
     const choice = await createIfUsable(descriptor, config);
-    if (!('problem' in choice)) return { ...choice, choiceReason: explainAutoChoice(skipped) };
-    skipped.push({ name: descriptor.name, ...choice });
-    if (choice.endsAutoChoice) break;
+    if ('problem' in choice) skipped.push({ name: descriptor.name, ...choice });
+    else if (await usesRejectedKey(descriptor, config)) skipped.push(rejectedKeyReason(descriptor.name));
+    else return checkPayer({ ...choice, choiceReason: explainAutoChoice(skipped) }, config);
   }
   const fixes = [...new Set(skipped.flatMap((candidate) => candidate.fixes))];
   return { reason: `no agent to run: ${fixes.join(', or ')}`, fixes, isFatal: false };
 }
 
 type SkippedExecutor = UnusableReason & { readonly name: string };
+
+async function usesRejectedKey({ findAccount }: AgentDescriptor, { env }: ExecutorConfig): Promise<boolean> {
+  const account = (await findAccount?.(env)) ?? null;
+  return account !== null && isRejectedKey(account, env);
+}
+
+const rejectedKeyReason = (name: string): SkippedExecutor => ({
+  name,
+  problem: 'ANTHROPIC_API_KEY is rejected in Claude Code',
+  fixes: [`choose \`--executor ${name}\` to pay with the key that you have rejected in Claude Code`],
+});
+
+/** A ChatGPT subscriber may have set ANTHROPIC_API_KEY for another program, and does not expect a bill for it. */
+async function checkPayer(
+  choice: ChosenExecutor,
+  config: ExecutorConfig,
+): Promise<ChosenExecutor | ExecutorChoiceFailure> {
+  if (choice.executor.name !== 'anthropic' || choice.paidBy === undefined) return choice;
+  const codex = await createIfUsable(agentRegistry.codex, config);
+  if ('problem' in codex || codex.storedLogin === undefined) return choice;
+  if (config.isUnattended) return { ...choice, paidBy: `${choice.paidBy}, and not by ${codex.paidBy}` };
+  const fixes = [
+    'add `--executor codex` to use the subscription',
+    '`--executor anthropic` to pay for each API call with the key',
+  ];
+  const reason = `this PC has both a ChatGPT subscription and ANTHROPIC_API_KEY, so choose which one pays: ${fixes.join(', or ')}`;
+  return { reason, fixes, isFatal: true };
+}
 
 /**
  * Explains an automatic choice by listing the skipped executors. Omits the `command` executor, because a user who has

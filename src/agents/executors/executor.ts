@@ -218,8 +218,6 @@ export interface UnusableReason {
   readonly fixCommand?: string;
   /** True if the configuration is correct and the problem may go away, for example when the user logs in. */
   readonly isTransient?: boolean;
-  /** True if `auto` must not try the next agent, which would bill a key that the user has rejected. */
-  readonly endsAutoChoice?: boolean;
 }
 
 /** Whether an executor can run. `description` gives the agent's version and login, for display. */

@@ -53,7 +53,10 @@ run \`peer config set meshDailyBudgetUsd 20\`, and then \`peer restart\`.`,
         throw usageError(`another peer is running with the state folder ${home.folder}: ${fix}`);
       }
       const { runPeerWithRestarts } = await import('../start/keep-running.ts');
-      await runPeerWithRestarts(context, flags);
+      const { isUnattendedStart } = await import('../start/manual-start.ts');
+      // `peer service install` asks with --check, while its user is still there.
+      const isUnattended = flags.check !== true && (await isUnattendedStart(context, home));
+      await runPeerWithRestarts(context, { ...flags, isUnattended });
     });
   const explicitOptions = collectRawOptions(startCommand);
 }

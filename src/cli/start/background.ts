@@ -14,6 +14,7 @@ import { type Context, clientOf } from '../context.ts';
 import { printBilling } from '../output/billing.ts';
 import { withProgress } from '../output/progress.ts';
 import { findInstalledService } from '../service/install.ts';
+import { manualStartEnv } from './manual-start.ts';
 
 const pollIntervalMs = 100;
 
@@ -29,7 +30,7 @@ export async function startInBackground(context: Context, startArgs: readonly st
   const { size: logOffset } = await logFile.stat();
   const child = spawn(process.execPath, [...process.execArgv, cliPath, 'start', ...startArgs], {
     cwd: context.cwd,
-    env: { ...context.env, PEER_WATCHDOG: 'background' },
+    env: { ...context.env, ...(await manualStartEnv(home)), PEER_WATCHDOG: 'background' },
     detached: true,
     stdio: ['ignore', logFile.fd, logFile.fd],
   });

@@ -202,8 +202,10 @@ async function checkAgents(
     env,
     prices,
     startCommand: startedBy,
+    isUnattended: flags.isUnattended === true,
   });
   if ('reason' in agentChoice && agentChoice.isFatal) {
+    if (options.executors.includes('auto')) return [[badFinding(agentChoice.reason)], agentChoice];
     const setting = config.executors === undefined ? 'executor' : 'executors';
     const isFromFlag = flags.executor !== undefined;
     const fix = isFromFlag ? 'start with --executor auto' : `remove "${setting}"`;

@@ -36,6 +36,8 @@ export interface StartFlags {
   readonly logFormat: LogFormat;
   /** Only run the startup checks, then exit. */
   readonly check?: boolean;
+  /** True if no person has typed this start, as in a service or after an update. */
+  readonly isUnattended?: boolean;
   /** Describes the reused options and saves the new ones. Absent if this command does not save options. */
   readonly savedOptions?: StartOptionsStore;
 }

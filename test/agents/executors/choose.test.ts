@@ -4,7 +4,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { chooseAgents, chooseExecutor, describePayers } from '../../../src/agents/executors/choose.ts';
+import {
+  chooseAgents,
+  chooseExecutor,
+  describePayers,
+  type ExecutorConfig,
+  type ExecutorName,
+} from '../../../src/agents/executors/choose.ts';
 import { useFolder } from '../support.ts';
 import { standIn } from './claude-code/support.ts';
 import { logIn as logInToCodex, standIn as standInCodex } from './codex/support.ts';
@@ -54,7 +60,7 @@ test('says that a key pays instead of the subscription', async () => {
 describe('a key that the owner has rejected in Claude Code', () => {
   const apiKey = 'sk-ant-of-another-program-0123456789';
   const oauthAccount = { accountUuid: 'ann' };
-  const choose = (stored: object, more: object = {}, isLoggedIn = true) => {
+  const choose = (stored: object, more: object = {}, isLoggedIn = true, executor: ExecutorName = 'auto') => {
     const customApiKeyResponses = { rejected: [apiKey.slice(-20)] };
     writeFileSync(join(folder.path, '.claude.json'), JSON.stringify({ customApiKeyResponses, ...stored }));
     const env = {
@@ -62,13 +68,12 @@ describe('a key that the owner has rejected in Claude Code', () => {
       HOME: folder.path,
       ANTHROPIC_API_KEY: apiKey,
     };
-    return chooseExecutor({ executor: 'auto', command: null, env: { ...env, ...more } });
+    return chooseExecutor({ executor, command: null, env: { ...env, ...more } });
   };
 
   test.each([
     ['is ignored beside a login', { oauthAccount }, {}, true],
     ["is ignored beside a subscription's token", {}, { CLAUDE_CODE_OAUTH_TOKEN: 'a token' }, true],
-    ['pays if there is no subscription', {}, {}, false],
     ['says nothing about another key', { oauthAccount }, key, false],
   ])('%s', async (_, stored, env, isPrepaid) => {
     expect(await choose(stored, env)).toMatchObject({ executor: { name: 'claude-code', isPrepaid } });
@@ -80,14 +85,72 @@ describe('a key that the owner has rejected in Claude Code', () => {
       isFatal: false,
     });
   });
+
+  const oldClaude = () => ({ CLAUDE_CODE_PATH: standIn(join(folder.path, 'old'), { version: '2.1.100' }) });
+
+  test.each([
+    ['`claude` is too old', { oauthAccount }, oldClaude],
+    ['`claude` is gone', { oauthAccount }, () => ({ CLAUDE_CODE_PATH: '' })],
+    ['there is no subscription', {}, () => ({})],
+  ])('is not used by auto if %s', async (_, stored, env) => {
+    expect(await choose(stored, env())).toMatchObject({
+      reason: expect.stringContaining('`--executor anthropic` to pay with the key that you have rejected'),
+      isFatal: false,
+    });
+  });
+
+  test('leaves the work to a Codex subscription, without a question', async () => {
+    logInToCodex(folder.path);
+    const env = { ...oldClaude(), CODEX_PATH: standInCodex(folder.path) };
+    expect(await choose({ oauthAccount }, env)).toMatchObject({ executor: { name: 'codex' } });
+  });
+
+  test.each(['anthropic', 'claude-code'] as const)('pays if the owner asks for %s', async (executor) => {
+    expect(await choose({}, {}, true, executor)).toMatchObject({ paidBy: 'ANTHROPIC_API_KEY, for each API call' });
+  });
 });
 
-test('auto uses Codex only if there is nothing of Anthropic’s', async () => {
+describe('a key for the built-in agent beside Codex', () => {
+  const choose = (more: object, config: Partial<ExecutorConfig> = {}) => {
+    const env = { CODEX_PATH: standInCodex(folder.path), HOME: folder.path, ...key, ...more };
+    logInToCodex(folder.path);
+    return chooseExecutor({ executor: 'auto', command: null, env, ...config });
+  };
+
+  test('makes auto refuse, and name both choices', async () => {
+    expect(await choose({})).toMatchObject({
+      reason: expect.stringMatching(/ANTHROPIC_API_KEY.*`--executor codex`.*`--executor anthropic`/),
+      isFatal: true,
+    });
+  });
+
+  test('still pays if nobody can be asked, and auto says so', async () => {
+    expect(await choose({}, { isUnattended: true })).toMatchObject({
+      executor: { name: 'anthropic' },
+      paidBy: 'ANTHROPIC_API_KEY, for each API call, and not by your ChatGPT subscription',
+    });
+  });
+
+  test.each([
+    ['Codex has a key too', { CODEX_API_KEY: 'another key' }, {}, 'anthropic'],
+    [
+      'the model is self-hosted',
+      { ANTHROPIC_BASE_URL: 'http://127.0.0.1:9', ANTHROPIC_MODEL: 'qwen' },
+      {},
+      'anthropic',
+    ],
+    ['there is a command', {}, { command: 'true' }, 'command'],
+    ['the owner has chosen the key', {}, { executor: 'anthropic' }, 'anthropic'],
+    ['the owner has chosen Codex', {}, { executor: 'codex' }, 'codex'],
+  ] as const)('is no reason to refuse if %s', async (_, env, config, name) => {
+    expect(await choose(env, config)).toMatchObject({ executor: { name } });
+  });
+});
+
+test('auto uses Codex if there is nothing of Anthropic’s', async () => {
   const env = { CODEX_PATH: standInCodex(folder.path), HOME: folder.path };
   logInToCodex(folder.path);
-  const chosen = (more: object) => chooseExecutor({ executor: 'auto', command: null, env: { ...env, ...more } });
-  expect(await chosen(key)).toMatchObject({ executor: { name: 'anthropic' } });
-  expect(await chosen({})).toMatchObject({
+  expect(await chooseExecutor({ executor: 'auto', command: null, env })).toMatchObject({
     executor: { name: 'codex' },
     description: 'Codex 0.177.3, with the login of `codex`',
     choiceReason: expect.stringMatching(/^chosen automatically; claude-code cannot run: .*; anthropic cannot run: /),

@@ -116,7 +116,14 @@ describe('the start script', () => {
 
 describe('the environment of the service', () => {
   it('has every variable that a peer reads', () => {
-    const ofTheTerminal = ['PEER_HOME', 'VIRTUAL_ENV', 'CONDA_PREFIX', 'PEER_WATCHDOG', 'NO_COLOR'];
+    const ofTheTerminal = [
+      'PEER_HOME',
+      'VIRTUAL_ENV',
+      'CONDA_PREFIX',
+      'PEER_MANUAL_START',
+      'PEER_WATCHDOG',
+      'NO_COLOR',
+    ];
     const documented = Object.keys(environmentVariables).flatMap((names) => names.split(', '));
     const saved = parseVariableNames(
       mergeEnvironmentFile('', Object.fromEntries(documented.map((name) => [name, 'set']))),

@@ -47,9 +47,12 @@ export async function resolveClaudeLogin(
   const { loggedIn = true, authMethod = 'claude.ai' } = parseJsonAs(statusSchema, stdout) ?? {};
   // A missing login may be transient: a service can start before the user unlocks the macOS keychain.
   if (!loggedIn && settings.ignoresKey) {
-    const fixes = ['run `claude` and /login', 'choose `--executor anthropic` to pay with the key'];
+    const fixes = [
+      'run `claude` and /login',
+      'choose `--executor anthropic` to pay with the key that you have rejected in Claude Code',
+    ];
     const problem = 'no login, and ANTHROPIC_API_KEY is rejected in Claude Code';
-    return { problem, fixes, isTransient: true, endsAutoChoice: true };
+    return { problem, fixes, isTransient: true };
   }
   if (!loggedIn)
     return { problem: 'no login', fixes: ['run `claude` and /login', 'set ANTHROPIC_API_KEY'], isTransient: true };

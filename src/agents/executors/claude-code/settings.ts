@@ -142,14 +142,18 @@ const storedAccountSchema = z.object({
 export const readStoredAccount = ({ home, configDir, isDefaultConfigDir }: UserClaudeCli) =>
   parseJsonAs(storedAccountSchema, readTextOrEmpty(join(isDefaultConfigDir ? home : configDir, '.claude.json')));
 
+/** Whether the user has answered No when Claude Code asked whether to use this key. */
+export const isRejectedKey = (key: string, env: Environment): boolean =>
+  readStoredAccount(userCliFromEnv(env))?.customApiKeyResponses?.rejected.includes(key.trim().slice(-20)) === true;
+
 /** Any other key wins over a subscription, because a service or a shared mesh has nobody who could approve it. */
 function prefersSubscription(env: Environment, userCli: UserClaudeCli): boolean {
   const key = env.ANTHROPIC_API_KEY?.trim();
   if (!key || selfHostedModelFromEnv(env) !== null) return false;
-  const { oauthAccount, primaryApiKey, customApiKeyResponses } = readStoredAccount(userCli) ?? {};
+  const { oauthAccount, primaryApiKey } = readStoredAccount(userCli) ?? {};
   const isLoggedInToPlan = oauthAccount !== undefined && primaryApiKey === undefined;
   const hasSubscription = isLoggedInToPlan || Boolean(env.CLAUDE_CODE_OAUTH_TOKEN);
-  return hasSubscription && customApiKeyResponses?.rejected.includes(key.slice(-20)) === true;
+  return hasSubscription && isRejectedKey(key, env);
 }
 
 function loginFromEnv(env: Environment): ClaudeLogin {
