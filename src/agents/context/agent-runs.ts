@@ -109,8 +109,7 @@ export class AgentRuns {
       processTag: this.createProcessTag(),
     };
     const costBeforeUsd = this.taskCostUsd;
-    // With a subscription, the agent's estimate is held only against `costUsd`, which may be a daily budget.
-    const capUsd = isBilled(executor) ? costLimitOf(context.limits) : context.limits.costUsd;
+    const capUsd = costCapOf(executor, context.limits);
     const isBoundByTask = capUsd === this.#remainingBudgetUsd;
     const clock = new AwakeClock();
     const clockTimer = setInterval(() => clock.tick(), 1_000);
@@ -159,7 +158,14 @@ export class AgentRuns {
 
   /** Whether enough time and budget remain for another run of this agent. */
   canContinue(executor: Executor): boolean {
-    return this.remainingMs > 1_000 && this.#spendableUsd !== 0 && this.findSpentBudget(executor) === null;
+    return this.findSpentLimit(executor, false) === null;
+  }
+
+  /** Returns which limit allows no further run of this agent on this PC, or null. */
+  findSpentLimit(executor: Executor, isReview: boolean): string | null {
+    if (this.remainingMs <= 1_000) return "the task's time is used up";
+    const isCapSpent = costCapOf(executor, this.#limitsForExecutor(executor, Infinity, isReview)) === 0;
+    return this.findSpentBudget(executor) ?? (isCapSpent ? 'the daily budget is spent' : null);
   }
 
   /** Returns why the task's budget allows no further run of this agent on any PC, or null. */
@@ -208,6 +214,10 @@ export class AgentRuns {
 
 /** Nobody knows what a `command` agent costs. */
 const isBilled = ({ name, isPrepaid }: Executor): boolean => isPrepaid !== true && name !== 'command';
+
+/** With a subscription, the agent's estimate is held only against `costUsd`, which may be a daily budget. */
+const costCapOf = (executor: Executor, limits: RunLimits): number | null =>
+  isBilled(executor) ? costLimitOf(limits) : limits.costUsd;
 
 /**
  * Adapts an event of a review run. Drops the model and subscription plan events, which describe the reviewer and not

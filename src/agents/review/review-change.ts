@@ -42,7 +42,8 @@ export async function reviewChange(deps: ReviewChangeDeps, snapshot: Snapshot): 
   const { name: reviewerName } = reviewer;
   const failedReview = (reason: string): Review => ({ by: reviewerName, remarks: null, details: reason });
   const executor = 'reason' in reviewer ? createRemoteExecutor(deps, reviewer) : reviewer;
-  if (!agentRuns.canContinue(executor)) return failedReview('had no time or budget left');
+  const spentLimit = agentRuns.findSpentLimit(executor, true);
+  if (spentLimit !== null) return failedReview(`did not start, because ${spentLimit}`);
   const outcome = await runReviewer(deps, executor, snapshot).catch((error: unknown): ExecutorOutcome => {
     signal.throwIfAborted();
     return { type: 'failed', reason: messageOf(error) };

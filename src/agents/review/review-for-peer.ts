@@ -123,6 +123,8 @@ async function runReview(
         if (event.type === 'usage') sendUpdate({ costUsd: event.costUsd });
       },
     });
+    const spentLimit = runs.findSpentLimit(executor, true);
+    if (spentLimit !== null) return { type: 'failed', reason: `on the reviewing PC, ${spentLimit}` };
     const specialist = createReviewerSpecialist(executor, { model, effort });
     return await runs.run(executor, { ...clone, baseCommit, specialist, prompt: request.prompt, followUp: null });
   } finally {

@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import type { Reviewer } from '../../../src/agents/executors/choose.ts';
 import { CommandExecutor } from '../../../src/agents/executors/command.ts';
 import type { Executor } from '../../../src/agents/executors/executor.ts';
@@ -127,8 +127,36 @@ describe('the pull request opens and says that nobody has reviewed it', () => {
     const { reports, published } = start(dear('two', 'NO REMARKS'), { spendableUsd: 1 }, dear('one', 'done'));
     await published();
     expect(reports.of('done')[0]?.costUsd).toBe(1);
-    expect(body()).toContain('yet:** two had no time or budget left.');
+    expect(body()).toContain('yet:** two did not start, because the daily budget is spent.');
   });
+
+  test("if a billed reviewer has nothing left of today's budget, beside an agent with a subscription", async () => {
+    const agent = { ...dear('one', 'done'), isPrepaid: true };
+    const run = vi.fn<Executor['run']>();
+    await start({ ...dear('two', ''), run }, { spendableUsd: 10, leftTodayUsd: 0 }, agent).published();
+    expect(run).not.toHaveBeenCalled();
+    expect(body()).toContain('yet:** two did not start, because the daily budget is spent.');
+  });
+});
+
+test('a billed reviewer on another PC does not start if that PC has spent its daily budget', async () => {
+  const [task, run] = [pc.task(), vi.fn<Executor['run']>()];
+  const other = pc.runner({ ...dear('two', ''), run }, { home: file('other-home') });
+  await pc
+    .start(worker(), jobFor(task), {
+      reviewer: { name: 'two', reason: 'this PC lacks it' },
+      askForReview: async (request, onUpdate, signal) =>
+        other.review(task, { ...request, leftTodayUsd: 0 }, task.body.submitter, onUpdate, signal),
+    })
+    .published();
+  expect(run).not.toHaveBeenCalled();
+  expect(body()).toContain('yet:** two failed: on the reviewing PC, the daily budget is spent.');
+});
+
+test('a reviewer with a subscription needs no daily budget', async () => {
+  const prepaid = (name: string): Executor => ({ ...dear(name, 'NO REMARKS'), isPrepaid: true });
+  await start(prepaid('two'), { spendableUsd: 10, leftTodayUsd: 0 }, prepaid('one')).published();
+  expect(body()).toContain('Reviewed by two, which found nothing');
 });
 
 test('remarks that the agent has had no turn to answer make the work incomplete', async () => {
