@@ -5,6 +5,7 @@ import { maxPictureBytes, maxPictures } from '../../src/agents/description/outpu
 import { maxTextLength as maxDescriptionLength } from '../../src/agents/description/section.ts';
 import { maxImages } from '../../src/agents/executors/anthropic/conversation.ts';
 import { maxCommandTimeoutMs } from '../../src/agents/executors/anthropic/tools.ts';
+import { subagentTeamFactor } from '../../src/agents/executors/claude-code/output/subagent-calls.ts';
 import { maxEventLength } from '../../src/agents/executors/cli/json-lines.ts';
 import { reviewTimeoutMs } from '../../src/agents/review/review-change.ts';
 import { maxSpecialistFileBytes, maxFiles as maxSpecialists } from '../../src/agents/specialists/read-specialists.ts';
@@ -72,6 +73,7 @@ limit only if its row names a setting.
 | Time that an agent can work in one attempt | [${duration(defaultTaskTimeoutMs)}](../guides/issues.md#change-the-agents-timeout) | \`--timeout\` |
 | Time that an agent can run without printing anything | [${duration(defaultIdleTimeoutMs)}](../guides/issues.md#change-the-agents-timeout) | |
 | Model turns in one run of Claude Code, Codex or the \`anthropic\` agent, after which the task fails | ${defaultMaxTurns} | |
+| Model calls of Claude Code's subagents in one run, after which the task fails | ${defaultMaxTurns} for one subagent, and ${(defaultMaxTurns * subagentTeamFactor).toLocaleString('en-US')} for all together | |
 | Errors with the status 500 in a row, on one PC, before a task fails | [${maxOwnServerErrors} if other tasks succeed, otherwise ${maxServerErrorsInRow}](../guides/models.md#what-happens-in-an-outage) | |
 | Time for a foreground command of the \`anthropic\` agent | At most ${maxCommandTimeoutMs / 1_000} seconds | |
 | Billed cost of a task and the repairs that follow it | [$${defaultBudgetUsd}](../guides/costs.md#what-does-an-issue-cost) | \`--budget-usd\` |

@@ -17,7 +17,7 @@ export interface StandInPlan {
   /** What follows the last line: the end of the process, occasional heartbeats, or nothing. */
   readonly ends: 'exit' | 'heartbeats' | 'silence';
   /** Whether it first calls the API. */
-  readonly asks: boolean;
+  readonly asks: boolean | 'twice';
   readonly version: string;
   /** Options of the real CLI that this version does not have. */
   readonly lacks: readonly string[];
@@ -68,6 +68,7 @@ async function run(): Promise<void> {
   keep(config, resumed ?? after(args, '--session-id') ?? '', prompt);
   execFileSync('sh', ['-c', plan.does]);
   if (plan.asks) await ask();
+  if (plan.asks === 'twice') await ask();
   play(plan.plays, plan.lines);
   if (plan.ends === 'exit') process.exit(plan.exitCode);
   setInterval(() => {

@@ -102,6 +102,12 @@ export interface ClaudeCommand extends Pick<ClaudeModelAccess, 'sandboxNeeds' | 
   readonly approvedTools: readonly string[];
 }
 
+/** Returns the value for `--max-budget-usd`, or null for no limit. The CLI rejects 0 as a usage error. */
+export function cliBudgetOf({ isFree, proxy }: Pick<ClaudeCli, 'isFree' | 'proxy'>, limits: RunLimits): number | null {
+  if (isFree) return null;
+  return proxy === null ? limits.costUsd : costLimitOf(limits);
+}
+
 /** Creates fresh folders for the CLI and returns the command that runs it. */
 export async function buildClaudeCommand(
   context: LaunchContext,
@@ -109,7 +115,7 @@ export async function buildClaudeCommand(
   launch: ClaudeLaunchOptions,
 ): Promise<ClaudeCommand> {
   const { cwd, processTag, sessionDir, specialist, standingRules = '', limits, isConfined, toSandboxPath } = context;
-  const { settings, proxy, supports, isFree, contextTokens } = cli;
+  const { settings, proxy, supports, contextTokens } = cli;
   const isLoginConfined = proxy === null && isConfined;
   const hasOwnSandbox = proxy === null && hasLoginSandbox(context);
   const folder = await createLaunchFolder(isLoginConfined ? context.privateFolder : context.folder, 'claude');
@@ -153,7 +159,7 @@ export async function buildClaudeCommand(
     systemPromptFile: systemPrompt === '' ? null : toCliPath(systemPromptFile),
     requiredOptions: loginSandbox?.cliOptions,
     maxTurns: limits.turns,
-    maxCostUsd: isFree ? null : proxy === null ? limits.costUsd : costLimitOf(limits),
+    maxCostUsd: cliBudgetOf(cli, limits),
     settings: {
       ...(await readPreferences(root, settings.userCli.configDir)),
       ...buildCliSettings(isConfined),
@@ -264,6 +270,7 @@ interface ClaudeArgsInput extends Pick<CliCapabilities, 'supports'> {
  * - `acceptEdits` plus allow rules replaces `bypassPermissions`, which the CLI refuses when it runs as root.
  * - `--permission-prompts none` denies instead of asking, because no user can answer.
  * - `--include-partial-messages` keeps output flowing while the model writes a long file.
+ * - `--forward-subagent-text` also shows the calls of a subagent's own subagents, so that the peer can count them.
  * - `--system-prompt-snapshot off` gives a resumed session the current system prompt.
  */
 export function buildClaudeArgs({ id, isResumed }: ClaudeLaunchOptions, input: ClaudeArgsInput): readonly string[] {
@@ -274,6 +281,7 @@ export function buildClaudeArgs({ id, isResumed }: ClaudeLaunchOptions, input: C
   return [
     ...['-p', '--output-format', 'stream-json', '--verbose'],
     ...ifSupported('--include-partial-messages'),
+    ...ifSupported('--forward-subagent-text'),
     ...(supportsStreamingInput({ supports }) ? ['--input-format', 'stream-json', '--replay-user-messages'] : []),
     ...(isResumed ? ['--resume', id, ...ifSupported('--allow-account-switch')] : ['--session-id', id]),
     ...['--model', model],
@@ -318,6 +326,8 @@ export function buildClaudeEnv({ tmp, access, retries, limits }: EnvOptions): Re
     DISABLE_AUTOUPDATER: '1',
     ENABLE_CLAUDEAI_MCP_SERVERS: 'false',
     CLAUDE_CODE_DISABLE_AUTO_MEMORY: '1',
+    // A repository's `advisorModel` could add a tool that runs at Anthropic, and the API proxy would refuse every call.
+    CLAUDE_CODE_DISABLE_ADVISOR_TOOL: '1',
     // With background tasks, the CLI would wait for them before exiting, and then call the model again.
     CLAUDE_CODE_DISABLE_BACKGROUND_TASKS: '1',
     BASH_MAX_TIMEOUT_MS: String(commandTimeoutMs),

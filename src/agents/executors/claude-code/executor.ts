@@ -40,6 +40,7 @@ import {
   buildClaudeCommand,
   type ClaudeCommand,
   type ClaudeLaunchOptions,
+  cliBudgetOf,
   formatUserMessage,
   supportsStreamingInput,
 } from './command.ts';
@@ -48,6 +49,7 @@ import { answerPermissionRequest } from './login-sandbox/permissions.ts';
 import { probeLoginFolder } from './login-sandbox/probe.ts';
 import { chooseClaudeModel, defaultModelFor, findGatewayModelWarning, resolveAlias } from './model.ts';
 import { toClaudeOutcome } from './outcome.ts';
+import { SubagentCalls } from './output/subagent-calls.ts';
 import { ClaudeTranscript } from './output/transcript.ts';
 import { attributionOf, repositorySettingsPath, withUserPreferences } from './preferences.ts';
 import { findClaudeSessionId } from './session.ts';
@@ -73,6 +75,7 @@ interface InstalledCli {
 interface RunState extends InstalledCli {
   /** The API proxy and its cost meter. Null with a subscription plan, because the CLI then calls the API directly. */
   readonly metering: (MeteredProxy & { readonly refusals: RefusalTracker }) | null;
+  readonly subagentCalls: SubagentCalls;
   readonly context: ExecutorContext;
   readonly onEvent: OnEvent;
   readonly onAnswer: () => void;
@@ -169,13 +172,14 @@ export class ClaudeCodeExecutor implements Executor {
     if ('problem' in cli) return declineRun(cli, onEvent);
     for (const text of takeUntestedVersionWarnings(claudeCode, cli.capabilities.version, this.#warnedVersions))
       onEvent(meshLogEvent(text));
+    const subagentCalls = new SubagentCalls(context.limits.turns);
     const runAgent = (metering: RunState['metering'], meteredContext: ExecutorContext): Promise<ExecutorOutcome> => {
       const agent: DrivableAgent = {
         name: claudeCode.name,
         findSavedSessionId: () => findClaudeSessionId(context.sessionDir),
         launch: ({ resumedId, text }, limitedContext, onLaunchEvent, onAnswer) =>
           this.#launch(
-            { ...cli, metering, context: limitedContext, onEvent: onLaunchEvent, onAnswer },
+            { ...cli, metering, subagentCalls, context: limitedContext, onEvent: onLaunchEvent, onAnswer },
             { id: resumedId ?? randomUUID(), isResumed: resumedId !== null, text },
           ),
       };
@@ -213,7 +217,7 @@ export class ClaudeCodeExecutor implements Executor {
   }
 
   async #launch(runState: RunState, launch: ClaudeLaunchOptions): Promise<LaunchOutcome> {
-    const { executable, capabilities, login, metering, context, onEvent } = runState;
+    const { executable, capabilities, login, metering, subagentCalls, context, onEvent } = runState;
     const settings = this.#settings;
     const { selfHostedModel } = settings;
     const { limits, signal, confine, sandboxCwd } = context;
@@ -227,6 +231,8 @@ export class ClaudeCodeExecutor implements Executor {
       contextTokens:
         selfHostedModel === null ? null : (settings.contextTokens ?? metering?.contextTokens ?? minContextTokens),
     };
+    // An earlier launch of this run may have spent the rest.
+    if (cliBudgetOf(cli, limits) === 0) return failedOutcome("the agent's budget is spent");
     const { command, sandboxNeeds, cleanup, loginSandbox, approvedTools } = await buildClaudeCommand(
       context,
       cli,
@@ -240,9 +246,13 @@ export class ClaudeCodeExecutor implements Executor {
     const stdinPipe = supportsStreamingInput(capabilities) ? await openStreamingInput(context, launch.text) : null;
     resources.defer(async () => stdinPipe?.close());
     const commandWithStdin = stdinPipe === null ? command : { ...command, stdin: stdinPipe.path };
-    const transcript = new ClaudeTranscript(sandboxCwd, { isPlan: metering === null, prices: this.#prices });
+    const transcript = new ClaudeTranscript(sandboxCwd, {
+      isPlan: metering === null,
+      prices: this.#prices,
+      subagentCalls,
+    });
     const stderrTail = createStderrTail();
-    const loginAbort = new AbortController();
+    const launchAbort = new AbortController();
     // The CLI's own limit would also count the calls that the subscription covers.
     const budgetAbort = new AbortController();
     const budgetUsd = costLimitOf(limits);
@@ -251,7 +261,7 @@ export class ClaudeCodeExecutor implements Executor {
       limits,
       AbortSignal.any([
         signal,
-        loginAbort.signal,
+        launchAbort.signal,
         budgetAbort.signal,
         ...(loginSandbox === null ? [] : [loginSandbox.replaced]),
       ]),
@@ -260,7 +270,7 @@ export class ClaudeCodeExecutor implements Executor {
         if (stream === 'stderr') stderrTail.push(line);
         if (transcript.permissionRequest !== null)
           stdinPipe?.write(answerPermissionRequest(transcript.permissionRequest, approvedTools));
-        if (transcript.isLoginRejected) loginAbort.abort();
+        if (transcript.isLoginRejected || subagentCalls.stopReason !== null) launchAbort.abort();
         if (transcript.planUsage?.isAboutToExceed(budgetUsd)) budgetAbort.abort();
         if (transcript.acknowledgedId !== null && stdinPipe?.acknowledge(transcript.acknowledgedId))
           transcript.turn.startAnswer();
@@ -275,6 +285,8 @@ export class ClaudeCodeExecutor implements Executor {
       metering?.meter.setCorrection(priceCorrectionFactor(transcript.result.modelUsage, this.#prices));
     if (signal.aborted) return { type: 'interrupted' };
     if (budgetAbort.signal.aborted) return failedOutcome(`extra usage has spent the budget of ${formatUsd(budgetUsd)}`);
+    // Another attempt would only resume the conversation that goes in circles.
+    if (subagentCalls.stopReason !== null) return { type: 'failed', reason: subagentCalls.stopReason, isFinal: true };
     if (exit.type === 'interrupted' && loginSandbox?.replaced.aborted)
       return { type: 'restart', text: replacedSettingsPrompt };
     const unknownOption = transcript.result === null ? parseUnknownOption(stderrTail.lines.join('\n')) : null;

@@ -33,6 +33,20 @@ const executorOf = (plan: Partial<StandInPlan> = {}, env: Record<string, string>
   );
 
 describe('a run', () => {
+  test.each([
+    ['a key', key, { billedUsd: 0 }],
+    ['a subscription', { CLAUDE_CODE_OAUTH_TOKEN: 'a token' }, { costUsd: 0 }],
+  ])('with %s and a budget of zero starts no CLI, which would reject that budget', async (_, env, limits) => {
+    const outcome = await bench.run(executorOf({}, env), { limits });
+    expect(outcome).toEqual({ type: 'failed', reason: "the agent's budget is spent" });
+    expect(bench.events).toEqual([]);
+  });
+
+  test('switches the advisor tool off', async () => {
+    await bench.run(executorOf());
+    expect(calls()[0]?.env.CLAUDE_CODE_DISABLE_ADVISOR_TOOL).toBe('1');
+  });
+
   test('reports progress and its result, and keeps its files in the attempt’s folder', async () => {
     const outcome = await bench.run(executorOf(), { specialist: { prompt: 'You are a tester.', model: 'haiku' } });
     expect(outcome).toEqual({
@@ -148,15 +162,15 @@ describe('the usage of a run', () => {
   test('ends the run once the budget is spent, even if the CLI reports another error', async () => {
     await using api = await new MessagesApi(dear).start();
     const executor = executorOf(
-      { asks: true, exitCode: 1, plays: 'overloaded' },
+      { asks: 'twice', exitCode: 1, plays: 'overloaded' },
       { ...key, ANTHROPIC_BASE_URL: api.url },
     );
-    const limits = { costUsd: 0 };
+    const limits = { costUsd: 1 };
     expect(await bench.run(executor, { limits })).toEqual({
       type: 'failed',
-      reason: 'the budget of $0.00 is spent ($0.00)',
+      reason: 'the budget of $1.00 is spent ($25.00)',
     });
-    expect(api.requests).toEqual([]);
+    expect(api.calls).toHaveLength(1);
   });
 });
 

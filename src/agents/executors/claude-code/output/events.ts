@@ -26,7 +26,7 @@ const assistantSchema = z.object({
   /** Set for the messages of a subagent. */
   parent_tool_use_id: z.string().nullish(),
   /** A streamed message has its `stop_reason` in a later `stream_event`. */
-  message: z.object({ content: contentBlocksSchema, stop_reason: z.string().nullish() }),
+  message: z.object({ id: z.string().nullish(), content: contentBlocksSchema, stop_reason: z.string().nullish() }),
   /** The error type, if the API call failed permanently. The message text then comes from the CLI, not the model. */
   error: z.string().nullish(),
   api_error_params: z.object({ connection_code: z.string().optional() }).optional().catch(undefined),

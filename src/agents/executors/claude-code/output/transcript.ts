@@ -11,6 +11,7 @@ import type { PermissionRequest } from '../login-sandbox/permissions.ts';
 import { type ClaudeEvent, type ContentBlock, creditsRequiredCode, parseEvent, type ResultEvent } from './events.ts';
 import { formatClaudeEvent } from './log-lines.ts';
 import { PlanUsageCounter } from './plan-usage.ts';
+import { SubagentCalls } from './subagent-calls.ts';
 import { describeInput } from './tool-uses.ts';
 import { ClaudeTurn } from './turn.ts';
 
@@ -63,8 +64,13 @@ export class ClaudeTranscript {
   readonly #deniedToolUseIds = new Set<string>();
   /** Counts tokens on a subscription plan. Null if the API proxy counts them instead. */
   readonly planUsage: PlanUsageCounter | null;
+  readonly #subagentCalls: SubagentCalls;
 
-  constructor(cwd: string, { isPlan = false, prices = new PriceList() } = {}) {
+  constructor(
+    cwd: string,
+    { isPlan = false, prices = new PriceList(), subagentCalls = new SubagentCalls(Infinity) } = {},
+  ) {
+    this.#subagentCalls = subagentCalls;
     this.#cwd = cwd;
     this.planUsage = isPlan ? new PlanUsageCounter(prices) : null;
   }
@@ -78,6 +84,11 @@ export class ClaudeTranscript {
     const event = parseEvent(json);
     this.madeProgress = event !== null && event.type !== 'system' && event.type !== 'rate_limit_event';
     if (event === null) return isLogNoise(json) ? [] : [outputEvent(line)];
+    if (event.type === 'assistant' && event.parent_tool_use_id != null) {
+      this.#subagentCalls.count(event.parent_tool_use_id, event.message);
+      // A subagent's text and errors reach the main agent as a tool's result, and are logged then.
+      if (!event.message.content.some(({ type }) => type === 'tool_use')) return [];
+    }
     this.turn.handle(event);
     if (event.type === 'user' && event.isReplay === true) {
       this.acknowledgedId = event.uuid ?? null;
