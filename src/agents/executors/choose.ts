@@ -1,7 +1,6 @@
 import { type AgentName, modelNameVariables } from '../../base/agents/profiles.ts';
 import type { Confine, LoginNeeds } from '../../sandbox/sandbox.ts';
 import { type PersonalConfig, readPersonalConfig } from '../specialists/personal.ts';
-import { isRejectedKey } from './claude-code/settings.ts';
 import type { AgentDescriptor, ExecutorOptions } from './descriptor.ts';
 import type { Executor, LaunchContext, UnusableReason } from './executor.ts';
 import { agentDescriptors, agentRegistry } from './registry.ts';
@@ -154,7 +153,7 @@ type SkippedExecutor = UnusableReason & { readonly name: string };
 
 async function usesRejectedKey({ findAccount }: AgentDescriptor, { env }: ExecutorConfig): Promise<boolean> {
   const account = (await findAccount?.(env)) ?? null;
-  return account !== null && isRejectedKey(account, env);
+  return account !== null && agentDescriptors.some(({ isRejectedKey }) => isRejectedKey?.(account, env));
 }
 
 const rejectedKeyReason = (name: string): SkippedExecutor => ({

@@ -22,6 +22,8 @@ export interface AgentDescriptor extends AgentProfile, Pick<AgentModels, 'vendor
   readonly createExecutor: (options: ExecutorOptions) => Executor | UnusableReason;
   /** Returns the API key or the account whose usage limits other PCs may share, or null if that is unknown. */
   readonly findAccount?: (env: Environment) => Promise<string | null>;
+  /** Whether the user has told this agent's CLI not to use an API key. `auto` then lets no agent use the key. */
+  readonly isRejectedKey?: (key: string, env: Environment) => boolean;
   /** Set if users can hand over a conversation from their terminal, and take it back. */
   readonly conversations?: ConversationStore;
 }

@@ -3,7 +3,7 @@ import type { AgentDescriptor } from '../descriptor.ts';
 import { selfHostedModelFromEnv } from '../self-hosted-model.ts';
 import { claudeCodeConversations } from './conversations.ts';
 import { ClaudeCodeExecutor } from './executor.ts';
-import { isBilled, readClaudeCodeSettings, readStoredAccount } from './settings.ts';
+import { isBilled, isRejectedKey, readClaudeCodeSettings, readStoredAccount } from './settings.ts';
 
 export const claudeCodeDescriptor: AgentDescriptor = {
   ...claudeCodeProfile,
@@ -11,6 +11,7 @@ export const claudeCodeDescriptor: AgentDescriptor = {
   vendor: 'anthropic',
   createExecutor: ({ env, prices }) => new ClaudeCodeExecutor(readClaudeCodeSettings(env), prices),
   conversations: claudeCodeConversations,
+  isRejectedKey,
 
   async findAccount(env) {
     if (selfHostedModelFromEnv(env) !== null) return null;
