@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag ci
 
 import { execFile } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag ci
 
 import { describe, expect, it } from 'vitest';
 import type { RunOptions } from './result.ts';

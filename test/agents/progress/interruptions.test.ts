@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag ci
 
 /** The oracle is an uninterrupted run: an attempt that is interrupted at any moment must give people the same result. */
 import { isDeepStrictEqual } from 'node:util';

@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag ci
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag ci
 
 /** `BAD_DAY_SEEDS=1-20` runs other seeds, each with ten issues. */
 import { expect, test } from 'vitest';

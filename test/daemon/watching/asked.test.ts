@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag ci
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { connectMesh } from '../../../src/daemon/watching/connect-mesh.ts';

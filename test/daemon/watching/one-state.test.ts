@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag ci
 
 import { describe, expect, test, vi } from 'vitest';
 import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';

@@ -1,3 +1,5 @@
+// @module-tag promise (a label becomes a merged pull request)
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';

@@ -332,7 +332,7 @@ it("release 0.8.0's pending cancel, takeover and usage limit remain after an upd
 });
 
 it("release 0.9.0's renamed watch, model limit and request in a claim remain after an update", async ({ skip }) => {
-  if (whyNotOlder !== null) skip(whyNotOlder);
+  if (whyNotReleased !== null) skip(whyNotReleased);
   const write = (text: string) =>
     conversation([turn([uses('bash', { command: `echo ${text} > greeting.txt` })]), turn([says('Done.')])]);
   await using api = await new MessagesApi(write('hello')).start();
@@ -393,7 +393,7 @@ it("release 0.9.0's renamed watch, model limit and request in a claim remain aft
 });
 
 it("release 0.10.0's copy of another PC's settings applies after an update, while that PC is off", async ({ skip }) => {
-  if (whyNotOlder !== null) skip(whyNotOlder);
+  if (whyNotReleased !== null) skip(whyNotReleased);
   const verify = { [slug]: 'grep -q hello greeting.txt' };
   const starts = ['alpha', 'beta'].map((name) => ({
     name,
@@ -424,7 +424,7 @@ describe.skipIf(lacksGitea || whyNotReleased !== null)(
     it.for(['0.10.0', '0.11.0'] as const)(
       '%s has drafts that wait for another PC, and after an update only the one that passes there is merged',
       async (release, { skip }) => {
-        if (whyNotOlder !== null) skip(whyNotOlder);
+        if (release === '0.10.0' && whyNotOlder !== null) skip(whyNotOlder);
         const pcs = ['desktop', 'laptop'].map((name) => ({ name, program: releasedProgram(release) }));
         await using scene = await AuthorScene.start(gitea, pcs);
         const [desktop, laptop] = [scene.mesh.peer('desktop'), scene.mesh.peer('laptop')];
@@ -454,7 +454,7 @@ describe.skipIf(lacksGitea || whyNotReleased !== null)(
 it("release 0.12.0's open objection blocks the merge after an update, until its PC has passed the change", async ({
   skip,
 }) => {
-  if (whyNotOlder !== null) skip(whyNotOlder);
+  if (whyNotReleased !== null) skip(whyNotReleased);
   const starts = ['desktop', 'laptop'].map((name) => ({
     name,
     program: releasedProgram('0.12.0'),

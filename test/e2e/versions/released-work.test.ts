@@ -1,3 +1,5 @@
+// @module-tag promise (what people have stored opens)
+
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';

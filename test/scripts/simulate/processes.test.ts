@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag ci
 
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

@@ -1,5 +1,3 @@
-import type { TestContext } from 'vitest';
-
 /** `.ci/run --long` sets LONG_RUN. It adds the rarer toolchains, and the state folders of every release. */
 export const isLongRun = process.env.LONG_RUN !== undefined;
 
@@ -9,6 +7,3 @@ export const leftToLongRun = 'it is left to `.ci/run --long`';
 /** The note of `skip()` for missing programs that only the long run installs. */
 export const needsToolchain = (...programs: readonly string[]): string =>
   `${isLongRun ? '' : `${leftToLongRun}: `}it needs ${programs.join(', ')}`;
-
-/** A `beforeEach` hook for planted faults. They test an oracle, and not the product, and each searches many seeds. */
-export const skipInShortRun = ({ skip }: TestContext): void => skip(!isLongRun, leftToLongRun);

@@ -9,7 +9,7 @@ const descriptions = {
   slow: 'Takes more than about 5 s of CPU time. `npm test` leaves it to `npm run test:slow`.',
   e2e: 'Runs with the end-to-end tests, although it is in another folder.',
   promise: 'Guards a promise to users. `.ci/run` runs it although it is slow, and fails as root if it is skipped.',
-  ci: 'Is slow, but cheap enough for `.ci/run`: less than about half a minute of CPU time.',
+  ci: 'Is slow, but cheap enough for `.ci/run`: less than about a minute of CPU time.',
   soak: 'Also runs in `npm run test:soak`, with more repetitions.',
   longest: 'Takes minutes. Starting it last would leave a core idle.',
 } as const;

@@ -2,10 +2,9 @@
 // @module-tag promise (the next agent reads what people have written, and continues the saved work)
 // @module-tag longest
 
-import { beforeEach, describe, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Command } from '../../../src/peer/core/step/io.ts';
 import { passagesOf, withPassages } from '../../../src/protocol/conversation/passages.ts';
-import { skipInShortRun } from '../../support/vitest/long-run.ts';
 import { repository } from '../week/forge.ts';
 import { simulateConversation } from './story.ts';
 import type { WorldOptions } from './world.ts';
@@ -103,13 +102,9 @@ const faults: readonly (readonly [name: string, firstSeed: number, violation: Re
   ],
 ];
 
-describe('the oracle', () => {
-  beforeEach(skipInShortRun);
-
-  test.each(faults)('catches %s', async (_, firstSeed, violation, options) => {
-    const found: string[] = [];
-    for (let seed = firstSeed; seed < firstSeed + 50 && !found.some((one) => violation.test(one)); seed += 1)
-      found.push(...(await simulateConversation(seed, options)).violations);
-    expect(found).toContainEqual(expect.stringMatching(violation));
-  });
+test.each(faults)('the oracle catches %s', async (_, firstSeed, violation, options) => {
+  const found: string[] = [];
+  for (let seed = firstSeed; seed < firstSeed + 50 && !found.some((one) => violation.test(one)); seed += 1)
+    found.push(...(await simulateConversation(seed, options)).violations);
+  expect(found).toContainEqual(expect.stringMatching(violation));
 });

@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag ci
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag ci
 
 import { describe, expect, test } from 'vitest';
 import { Followed, minute } from './followed.ts';

@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag ci
 
 import { expect, test } from 'vitest';
 import type { Job } from '../../../../src/protocol/agent.ts';

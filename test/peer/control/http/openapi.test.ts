@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag ci
 
 import { Ajv2020, type ValidateFunction } from 'ajv/dist/2020.js';
 import addFormats from 'ajv-formats';

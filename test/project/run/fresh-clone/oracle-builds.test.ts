@@ -4,7 +4,7 @@
 
 import { test } from 'vitest';
 import { whyNoSandbox } from '../../../sandbox/support.ts';
-import { isLongRun, leftToLongRun, needsToolchain } from '../../../support/vitest/long-run.ts';
+import { needsToolchain } from '../../../support/vitest/long-run.ts';
 import { baseDesign, changes, sharedFiles } from './changes.ts';
 import { isInstalled, listCases, timeout, useOracle } from './oracle.ts';
 import { recipes } from './recipes.ts';
@@ -19,7 +19,6 @@ test.for(Object.entries(recipes).map(([name, recipe], index) => ({ name, recipe,
   { timeout },
   async ({ recipe, cases }, { skip }) => {
     skip(reason !== null, `it needs a sandbox: ${reason}`);
-    skip(recipe.isRare === true && !isLongRun, leftToLongRun);
     skip(!recipe.needs.every(isInstalled), needsToolchain(...recipe.needs));
     const before = { ...sharedFiles(baseDesign, baseDesign), ...recipe.files(baseDesign) };
     pc.personPushes(before);

@@ -8,8 +8,6 @@ import type { Design } from './changes.ts';
 export interface Recipe {
   /** Programs, or absolute paths of files. */
   readonly needs: readonly string[];
-  /** Only the long run has this recipe, even where its programs are installed. */
-  readonly isRare?: true;
   /** What a person types in a fresh clone. */
   readonly byHand: string;
   readonly files: (design: Design) => Files;
@@ -151,7 +149,6 @@ test:
   },
   CMake: {
     needs: ['cmake', 'make', 'cc'],
-    isRare: true,
     byHand: 'cmake -S . -B build && cmake --build build && cd build && ctest',
     files: (design) => ({
       ...cSources(design, toCProgram),
@@ -173,7 +170,6 @@ add_test(NAME output COMMAND sh \${CMAKE_SOURCE_DIR}/test/check.sh \${CMAKE_BINA
   },
   Cargo: {
     needs: ['cargo', 'cc'],
-    isRare: true,
     byHand: 'cargo test',
     files: (design) => ({
       ...copying(design),
@@ -193,7 +189,6 @@ fn output() {
   },
   Go: {
     needs: ['go'],
-    isRare: true,
     byHand: 'go test ./...',
     files: (design) => ({
       ...forUnits(design, (name, value) => [`cmd/${name}/main.go`, goProgram(value)]),
@@ -220,7 +215,6 @@ func TestOutput(t *testing.T) {
   },
   'Python with an extension': {
     needs: ['python3', 'cc'],
-    isRare: true,
     byHand:
       'python3 -m venv .venv && .venv/bin/pip install -q --no-index -e . && .venv/bin/python -m unittest discover -s test',
     files: (design) => ({
@@ -241,7 +235,6 @@ class Output(unittest.TestCase):
   },
   Maven: {
     needs: samples.Maven?.needs ?? [],
-    isRare: true,
     byHand: 'sh generate.sh generated && mvn --batch-mode test',
     files: (design) => {
       const toResource = (folder: string): string =>

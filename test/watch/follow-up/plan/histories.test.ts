@@ -1,4 +1,5 @@
 // @module-tag slow
+// @module-tag ci
 
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';

@@ -1,11 +1,11 @@
 // @module-tag slow
 // @module-tag promise (with --only-from, only the listed accounts start agents)
 
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import * as restriction from '../../../../src/watch/commands/access/restriction.ts';
 import * as admission from '../../../../src/watch/follow-up/plan/admission.ts';
 import { seedAfter } from '../../../sim/seeds.ts';
-import { isLongRun, skipInShortRun } from '../../../support/vitest/long-run.ts';
+import { isLongRun } from '../../../support/vitest/long-run.ts';
 import { simulateTeamWeek } from './week.ts';
 
 /** WEEK_SEEDS chooses other seeds, such as `1-500` or `42`. */
@@ -18,7 +18,6 @@ test.each(seeds)('week %i, with two meshes, breaks no rule', async (seed) => {
 });
 
 describe('a planted fault', () => {
-  beforeEach(skipInShortRun);
   afterEach(() => void vi.restoreAllMocks());
 
   test.each<readonly [violation: RegExp, fault: string, plant: () => unknown]>([

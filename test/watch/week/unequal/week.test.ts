@@ -1,10 +1,10 @@
 // @module-tag slow
 // @module-tag promise (a change that one PC has rejected is not merged because another PC passes it)
 
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import * as merging from '../../../../src/protocol/watching/merging.ts';
 import { seedAfter } from '../../../sim/seeds.ts';
-import { isLongRun, skipInShortRun } from '../../../support/vitest/long-run.ts';
+import { isLongRun } from '../../../support/vitest/long-run.ts';
 import { simulateUnequalWeek } from './week.ts';
 
 /** WEEK_SEEDS chooses other seeds, such as `1-500` or `42`. */
@@ -17,7 +17,6 @@ test.each(seeds)('week %i, with unequal PCs, breaks no rule', async (seed) => {
 });
 
 describe('a planted fault merges a known bug', () => {
-  beforeEach(skipInShortRun);
   afterEach(() => void vi.restoreAllMocks());
 
   test.each<readonly [fault: string, isAnonymous: boolean, plant: () => unknown]>([

@@ -1,13 +1,13 @@
 // @module-tag slow
 // @module-tag promise (with --only-from, only the listed accounts start agents)
 
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import * as update from '../../../../src/forge/updates/update.ts';
 import * as mergeLabel from '../../../../src/watch/commands/merge-label.ts';
 import * as botUpdates from '../../../../src/watch/follow-up/plan/bot-updates.ts';
 import * as heads from '../../../../src/watch/follow-up/plan/merge/heads.ts';
 import { seedAfter } from '../../../sim/seeds.ts';
-import { isLongRun, skipInShortRun } from '../../../support/vitest/long-run.ts';
+import { isLongRun } from '../../../support/vitest/long-run.ts';
 import { answering } from '../scripts/faults.ts';
 import { simulateUpdateWeek } from './week.ts';
 
@@ -21,7 +21,6 @@ test.each(seeds)('week %i, with a bot, breaks no rule', async (seed) => {
 });
 
 describe('a planted fault', () => {
-  beforeEach(skipInShortRun);
   afterEach(() => void vi.restoreAllMocks());
 
   test.each<readonly [violation: RegExp, fault: string, plant: () => unknown]>([
