@@ -68,7 +68,7 @@ export const checkpoint: Checkpoint = {
 };
 const progress: Progress = { text: 'half way', costUsd: 0.25, at: wallMs(5) };
 const attempt = 1;
-const parts = { specialty: 1, freeSlots: 0.5, warm: 0, success: 0.5 };
+const parts = { specialty: 1, freeSlots: 0.5, warm: 0 };
 const answer = { type: 'bid', score: 0.725, parts } as const;
 const summary: Summary = {
   task,

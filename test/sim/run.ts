@@ -280,10 +280,9 @@ class Run {
     this.#look();
   }
 
-  /** Not beside another version, because the previous release passes no dismissal on. */
   #dismiss(): void {
     const random = this.#random.fork('dismissals');
-    if (this.#options.beside === undefined && random.chance(this.#traits.people.dismissals))
+    if (random.chance(this.#traits.people.dismissals))
       dismissAlone(this.#world, this.#living, random, this.#observers);
   }
 

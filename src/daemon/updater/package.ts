@@ -26,7 +26,7 @@ export interface PackageVersion {
 }
 
 /** An earlier version could misread the store, and for example run a task without its plan. */
-const oldestVersion = '0.13.0';
+const oldestVersion = '0.14.0';
 
 const packageJsonSchema = z.object({ name: z.literal('issue-mesh'), version: z.string().max(50) });
 

@@ -39,7 +39,6 @@ export function createBid(required: readonly string[], pc: ScoreInput): Bid {
     freeSlots: Math.min(pc.freeSlots, maxFreeSlots) / maxFreeSlots,
     idleCores: coreLevelOf(pc.idleCores) / maxCoreLevel,
     warm: pc.warm ? 1 : 0,
-    success: 0.5,
   };
   // The parts are the digits of a mixed-radix number. The scores 0 and 1 stay free for `adjustBidForEarlierWork`.
   const rank = ScoreCriteria.reduce((sum, { part, steps }) => sum * (steps + 1) + Math.round(parts[part] * steps), 0);

@@ -16,7 +16,7 @@ export async function recordStart(
   // A forge dates comments in whole seconds. The saved time lies ahead if the clock has been corrected since.
   const now = Date.now() - (Date.now() % 1_000);
   const replyRulesSince = wallMs(Math.min(now, (lastIncarnation === incarnation - 1 && saved) || now));
-  // `updatedAt` only holds its place: 0.13.0 reads the third number. If the disk is full, the next start sees a gap.
+  // `updatedAt` only holds its place: the previous release reads the third number. If the disk is full, the next start sees a gap.
   await writeAtomically(path, `${incarnation} ${updatedAt || 0} ${replyRulesSince}\n`).catch(() => {});
   return replyRulesSince;
 }

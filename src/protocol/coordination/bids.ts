@@ -25,8 +25,6 @@ export const scorePartsSchema = z.object({
   idleCores: fractionSchema.exactOptional(),
   /** 1 if the peer already has a clone of the repository (a warm start), otherwise 0. */
   warm: fractionSchema,
-  /** Always 0.5. 0.13.0 requires this field, so it is still sent. */
-  success: fractionSchema.exactOptional(),
 });
 export type ScoreParts = z.infer<typeof scorePartsSchema>;
 

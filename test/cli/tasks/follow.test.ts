@@ -22,7 +22,7 @@ const busy = { code: 'busy', running: 1, capacity: 1 } as const;
 const answers = [
   {
     peer: beta,
-    answer: { type: 'bid', score: 0.85, parts: { specialty: 1, freeSlots: 1, warm: 0, success: 0.5 } },
+    answer: { type: 'bid', score: 0.85, parts: { specialty: 1, freeSlots: 1, warm: 0 } },
   },
   { peer: alpha, answer: { type: 'decline', why: busy, until: null } },
 ] as const;

@@ -325,5 +325,5 @@ it.each(['0.2.0', '0.12.9'])('refuses version %s, which could misread the store'
   writeFileSync(join(source, 'package', 'package.json'), JSON.stringify({ name: 'issue-mesh', version }));
   execFileSync('tar', ['-czf', 'package.tgz', 'package'], { cwd: source });
   const adding = addVersion(first, join(source, 'package.tgz'), readVersionChoice(first, installed));
-  await expect(adding).rejects.toThrow('use a package of 0.13.0 or later');
+  await expect(adding).rejects.toThrow('use a package of 0.14.0 or later');
 });

@@ -1,7 +1,7 @@
 // @module-tag promise (what people have stored opens)
 // @module-tag longest
 
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { WatchJson } from '../../../src/peer/control/schemas/watch.ts';
@@ -539,6 +539,43 @@ it("release 0.13.0's waiting plan, dismissal and issue in parts go on after an u
   await waitFor('the parent issue is closed', isClosed, listTasks);
   expect(['a.txt', 'b.txt'].map((file) => scene.fileAt('main', file))).toEqual(['a\n', 'b\n']);
   expect([github.issues().length, github.pulls().length, github.violations()]).toEqual([4, 3, []]);
+});
+
+const skipsATest = `cat > /dev/null
+case "$(cat "$PEER_TASK_FILE")" in
+  *'Pick a client'*) echo 'Which client?'; exit 10 ;;
+  *'Write a parser'*) if [ -e parser.txt ]; then echo rest >> parser.txt; else echo half > parser.txt; sleep 600; fi ;;
+  *) echo hello > greeting.txt ;;
+esac`;
+
+it("release 0.14.0's cancelled task, dismissal and result with skipped tests remain after an update", async ({
+  skip,
+}) => {
+  if (whyNotReleased !== null) skip(whyNotReleased);
+  await using scene = await Scene.start([{ name: 'alpha', program: releasedProgram('0.14.0') }], skipsATest);
+  const alpha = scene.peer('alpha');
+  const submit = async (prompt: string) =>
+    (await alpha.json<TaskJson>(['submit', '--prompt', prompt, '--repo', slug])).id;
+  const tests = "const test = require('node:test');\ntest('greets', () => {});\ntest.skip('waves', () => {});\n";
+  scene.push('main', 'greeting.test.js', tests);
+  scene.push('main', 'Makefile', 'test:\n\tnode --test\n');
+  const tested = await alpha.done(await submit('Greet'));
+  const dismissed = await submit('Pick a client');
+  await alpha.taskWhere(dismissed, 'it asks', ({ status }) => status === 'needs-answer');
+  await alpha.json(['dismiss', dismissed]);
+  const cancelled = await submit('Write a parser');
+  const hasBegun = () => globSync('**/parser.txt', { cwd: alpha.home }).length > 0;
+  await waitFor('the agent has begun', hasBegun);
+  await alpha.json(['cancel', cancelled]);
+  const readDiff = async () => (await alpha.cli(['diff', cancelled])).stdout;
+  await waitFor('its work is saved', async () => (await readDiff()).includes('+half'));
+
+  await alpha.update();
+  expect((await alpha.task(tested.id)).result).toMatchObject({ verified: true, commit: tested.result?.commit });
+  expect((await alpha.cli(['task', tested.id])).stdout).toMatch(/\b1 (test )?skipped/);
+  expect(await alpha.task(dismissed)).toMatchObject({ dismissed: true });
+  expect(await alpha.task(cancelled)).toMatchObject({ status: 'cancelled' });
+  expect(await readDiff()).toContain('+half');
 });
 
 const dayMs = 24 * 3_600_000;

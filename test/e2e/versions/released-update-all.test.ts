@@ -59,8 +59,8 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? '`peer update --all`'
     expect(updated, updated.stderr).toMatchObject({ code: 0 });
     await waitForVersions(scene, [current, current, current]);
 
-    const refused = await update(scene, 'gamma', latestRelease, await packAs(folder, '0.12.0'));
-    expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('0.13.0 or later') });
+    const refused = await update(scene, 'gamma', latestRelease, await packAs(folder, '0.13.0'));
+    expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('0.14.0 or later') });
     const previous = await packFolder(folder, join(releasedProgram(latestRelease), '../..'));
     const rolledBack = await update(scene, 'gamma', latestRelease, previous);
     expect(rolledBack, rolledBack.stderr).toMatchObject({ code: 0 });
@@ -71,7 +71,7 @@ describe.skipIf(whyNotReleased !== null)(whyNotReleased ?? '`peer update --all`'
     expect((await scene.peer('alpha').cli(['status'])).stdout).toMatch(/different versions: .*peer update --all/s);
   });
 
-  it('also updates a PC that was off, which then learns of a dismissal that its old version could not read', async () => {
+  it('also updates a PC that was off, which then learns of a dismissal', async () => {
     await using scene = await startThree(latestRelease);
     const [alpha, gamma] = [scene.peer('alpha'), scene.peer('gamma')];
     const { id } = await alpha.json<{ id: string }>(['submit', '--prompt', 'Pick a client', '--repo', slug]);

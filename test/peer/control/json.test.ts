@@ -85,7 +85,7 @@ describe('a task as JSON', () => {
   });
 
   it('lists the best bid first and declines last, with the reason and when it ends', () => {
-    const parts = { specialty: 1, freeSlots: 1, warm: 0, success: 0.5 };
+    const parts = { specialty: 1, freeSlots: 1, warm: 0 };
     const limited = { code: 'usage-limit', said: '5 hours' } as const;
     const lacks = { code: 'requires', missing: ['frontend'] } as { code: 'requires'; missing: string[] };
     const until = '1970-01-01T00:01:00.000Z';

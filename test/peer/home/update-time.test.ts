@@ -27,7 +27,7 @@ test('the rules for replies apply from the first start, and anew if 0.6.0 has ru
   expect(await start(4)).toBe(4_000);
 });
 
-test('the file stays as 0.13.0 reads it after a rollback', async () => {
+test('the file stays as the previous release reads it after a rollback', async () => {
   const { start, path } = openFolder();
   writeFileSync(path, '3 2000 1000\n');
   await start(4);

@@ -274,9 +274,7 @@ export class Driver {
         const job = node.agents.get(run);
         records?.stopped.push({ ...seen, run, reason });
         this.observe({ ...seen, type: 'agent-stopped', run, reason });
-        // The agents of release 0.13.0 save nothing after a cancel.
-        const savesNothing = reason === 'cancelled' && node.program.version === '0.13.0';
-        if (job !== undefined) agents.stop(this.#agentHost(node), job, savesNothing ? 'superseded' : reason);
+        if (job !== undefined) agents.stop(this.#agentHost(node), job, reason);
         return;
       }
       case 'replicate':

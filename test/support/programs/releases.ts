@@ -22,6 +22,7 @@ export const commits = {
   '0.11.0': '2fe3ecabe7b7886f657fe73b9ebe371a6a3197d4',
   '0.12.0': 'c4eabe0dca525c60324bc819987e085d566b66b9',
   '0.13.0': 'b60e1f3b132032d775278ce9ce7ab3e1984ae6cc',
+  '0.14.0': '3d85ee84108050329001c03539f4a07225691ee9',
 } as const;
 export type Release = keyof typeof commits;
 export const releases = Object.keys(commits) as readonly Release[];

@@ -45,7 +45,7 @@ export const someKnowledge: StoredTaskState = {
   answers: [
     {
       peer: peerB,
-      answer: { type: 'bid', score: 0.5, parts: { specialty: 1, freeSlots: 0, warm: 0, success: 0.5 } },
+      answer: { type: 'bid', score: 0.5, parts: { specialty: 1, freeSlots: 0, warm: 0 } },
     },
     { peer: peerA, answer: { type: 'decline', why: { code: 'draining' }, until: null } },
   ],

@@ -1,7 +1,6 @@
 import type { IssueReport, MessageOf } from '../../../protocol/messages.ts';
 import { mergeResolutions, type Resolution } from '../../../protocol/resolution.ts';
 import { isTerminal, type TaskState } from '../../../protocol/state.ts';
-import { isRealPull } from '../../../protocol/stored/old-pulls.ts';
 import type { PeerId, TaskId } from '../../../protocol/values/ids.ts';
 import { Limits } from '../../../protocol/values/limits.ts';
 import { setBounded } from '../../../protocol/values/set-bounded.ts';
@@ -45,8 +44,7 @@ export class Resolutions {
     }
   }
 
-  onPulls(statuses: readonly PullRequestStatus[], step: Step): void {
-    const pulls = statuses.filter(isRealPull);
+  onPulls(pulls: readonly PullRequestStatus[], step: Step): void {
     for (const entry of this.#pullRequests.applyUpdates(pulls, step)) this.persist(entry, step);
     this.#prunedPulls.applyUpdates(pulls, step);
   }

@@ -23,7 +23,7 @@ export interface MergeRow<Reason = MergeReason> {
   readonly kind: 'wait' | 'warning' | 'blocker' | 'approval';
   /** Who must act. */
   readonly actor: 'you' | 'CI' | 'the mesh' | 'the bot' | 'another PC';
-  /** The released value of the field `merge`, which programs and 0.12.0 read. `consent` also leaves the merge queue. */
+  /** The released value of the field `merge`, which programs read. `consent` also leaves the merge queue. */
   readonly wire: MergeWait;
   /** For a badge or a heading. */
   readonly label: string;
