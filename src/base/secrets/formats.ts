@@ -1,6 +1,10 @@
+import type { TextRange } from './secret-matcher.ts';
+
 /** Token and key formats of well-known services. These patterns find secrets that were never registered by value. */
 const tokenPatterns: readonly RegExp[] = [
-  // GitHub
+  // A GitHub App or workflow: `ghs_APPID_HEADER.PAYLOAD.SIGNATURE`
+  /\bghs_\w+_eyJ[\w-]+(?:\.[\w-]+){0,2}/,
+  // Other tokens of GitHub
   /\b(?:gh[oprsu]_|github_pat_)\w{10,}/,
   // Anthropic, OpenAI, Stripe
   /\bsk-(?:ant|proj)-[\w-]{16,}|\b[rs]k_(?:live|test)_\w{16,}/,
@@ -29,10 +33,15 @@ const realUrlCredentialsPattern = new RegExp(
   'g',
 );
 
-export const redactTokenFormats = (text: string, mask: string, keepExamples = false): string =>
-  text
-    .replaceAll(anyTokenPattern, mask)
-    .replaceAll(keepExamples ? realUrlCredentialsPattern : urlCredentialsPattern, `://${mask}@`);
+/** Returns where a text has tokens, and credentials in URLs. The ranges may overlap. */
+export function findFormatRanges(text: string, keepExamples: boolean): readonly TextRange[] {
+  const tokens = text.matchAll(anyTokenPattern);
+  const urls = text.matchAll(keepExamples ? realUrlCredentialsPattern : urlCredentialsPattern);
+  return [
+    ...tokens.map(({ index, 0: match }) => ({ from: index, to: index + match.length })),
+    ...urls.map(({ index, 0: match }) => ({ from: index + '://'.length, to: index + match.length - '@'.length })),
+  ];
+}
 
 /**
  * Returns the tokens found in a text. A private key is represented by its first line of data, because source code often

@@ -6,9 +6,12 @@ export interface SecretVariant {
   readonly name: string;
 }
 
-export interface MatchRange {
+export interface TextRange {
   readonly from: number;
   readonly to: number;
+}
+
+export interface MatchRange extends TextRange {
   readonly name: string;
 }
 

@@ -1,6 +1,6 @@
 import type { Environment } from '../process-context.ts';
-import { redactTokenFormats } from './formats.ts';
-import { SecretMatcher, type SecretVariant } from './secret-matcher.ts';
+import { findFormatRanges } from './formats.ts';
+import { SecretMatcher, type SecretVariant, type TextRange } from './secret-matcher.ts';
 import { base64Variants, encodingsOf, minSecretLength, secretsInVariable, splitSecret } from './values.ts';
 
 const mask = '***';
@@ -38,6 +38,17 @@ const identifierFields = new Set([
   'baseUrl',
   'keptIn',
 ]);
+
+/** All searches read the original text, because a mask on one part of a secret would hide the rest from the next search. */
+function maskRanges(text: string, ranges: readonly TextRange[]): string {
+  let masked = '';
+  let end = 0;
+  for (const { from, to } of ranges.toSorted((a, b) => a.from - b.from)) {
+    if (from >= end) masked += text.slice(end, from) + mask;
+    end = Math.max(end, to);
+  }
+  return masked + text.slice(end);
+}
 
 /**
  * A registry of secrets that must not leave this PC. Finds and redacts them in text. Each secret is registered under
@@ -88,18 +99,12 @@ export class Secrets {
    * process.
    */
   redactRegistered(text: string): string {
-    let redacted = '';
-    let from = 0;
-    for (const match of this.#getMatcher().findAll(text, minSecretLength)) {
-      redacted += text.slice(from, match.from) + mask;
-      from = match.to;
-    }
-    return from === 0 ? text : redacted + text.slice(from);
+    return maskRanges(text, this.#findRegistered(text));
   }
 
   /** Like `redactRegistered`, for pieces that are read as one text. Masks a secret in each piece that has a part of it. */
   redactPieces(pieces: readonly string[]): readonly string[] {
-    const matches = [...this.#getMatcher().findAll(pieces.join(''), minSecretLength)];
+    const matches = this.#findRegistered(pieces.join(''));
     let end = 0;
     return pieces.map((piece) => {
       const start = end;
@@ -115,7 +120,7 @@ export class Secrets {
 
   /** Redacts registered secrets and anything else that is clearly a token or key. Use this for text shown to users. */
   redact(text: string): string {
-    return this.redactRegistered(redactTokenFormats(text, mask));
+    return maskRanges(text, [...this.#findRegistered(text), ...findFormatRanges(text, false)]);
   }
 
   /**
@@ -123,7 +128,7 @@ export class Secrets {
    * need.
    */
   redactUserInput(text: string): string {
-    return this.redactRegistered(redactTokenFormats(text, mask, true));
+    return maskRanges(text, [...this.#findRegistered(text), ...findFormatRanges(text, true)]);
   }
 
   /** Recursively redacts the strings in plain data. Skips `identifierFields`. */
@@ -149,6 +154,10 @@ export class Secrets {
       name,
       text: text.slice(from, to),
     }));
+  }
+
+  #findRegistered(text: string): readonly TextRange[] {
+    return [...this.#getMatcher().findAll(text, minSecretLength)];
   }
 
   #getMatcher(): SecretMatcher {

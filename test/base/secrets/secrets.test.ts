@@ -167,3 +167,23 @@ test('a secret that newer ones have displaced is redacted again once it is regis
   secrets.register('TOKEN', key);
   expect(secrets.redactRegistered(key)).toBe('***');
 });
+
+test("an App's token is hidden up to the end of its signature, and the sentence keeps its full stop", () => {
+  const token = ['ghs_123456_eyJhbGciOiJFUzI1NiJ9', 'eyJtYWRlIjoi-XAifQ', '-MadeUp_0123456789-MadeUp'].join('.');
+  const text = `It failed with ${token}. Why?`;
+  expect([new Secrets().redact(text), new Secrets().redactUserInput(text)]).toEqual(
+    Array(2).fill('It failed with ***. Why?'),
+  );
+});
+
+test('a known secret is hidden whole, although a format matches only its start', () => {
+  const secrets = knowing({ SOME_TOKEN: `ghp_${'MadeUp0123456789'}:x7/Qz` });
+  const text = `with ghp_${'MadeUp0123456789'}:x7/Qz here`;
+  expect([secrets.redact(text), secrets.redactUserInput(text)]).toEqual(['with *** here', 'with *** here']);
+});
+
+test('an unknown token is hidden whole, although it starts like a known one', () => {
+  const start = 'ghs_123456_eyJhbGciOiJFUzI1NiJ9';
+  const secrets = knowing({ GITHUB_TOKEN: `${start}.known-payload.known-signature` });
+  expect(secrets.redact(`with ${start}.other-payload.other-signature here`)).toBe('with *** here');
+});
