@@ -20,7 +20,7 @@ import {
  * - `approve` and `merge`: the lines `/peer approve` and `/peer merge`. A label such as `peer:merge` is a `merge` too,
  *   and its removal a `drop-merge`.
  * - `unclear-start` and `unclear-stop`: a line that may only show a command, as one in backticks does.
- * - `below-mail`: a `/peer` line below the headers of a pasted mail, which only gets an answer.
+ * - `below-mail`: a `/peer` line that may be a part of somebody else's mail, which only gets an answer.
  * - `reply`: a comment without `/peer` by the person whom an agent has asked.
  */
 export type CommandType =

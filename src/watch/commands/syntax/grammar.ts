@@ -4,7 +4,7 @@ import { stripInvisible } from '../../../base/text/invisible.ts';
 import { visibleText } from '../../../forge/text/issue-text.ts';
 import { isApproval } from '../../../protocol/conversation/plan.ts';
 import { asksOnlyToMerge, asksToRetry, parseBareCommand } from './bare-command.ts';
-import { findPastedMail, listOwnLines, withoutOriginalMessage } from './mail.ts';
+import { listOwnLines, splitOwnText } from './mail.ts';
 import { correctModelOption, hasOptionAfterCommand, splitModelOption } from './model-option.ts';
 import { findPassedQuote } from './quotes.ts';
 
@@ -73,9 +73,9 @@ export const isMergeCommand = (comment: string): boolean =>
 /** Whether a comment asks for the merge, in any wording, and for nothing that an agent could do. */
 export const isOnlyAboutMerging = (comment: string): boolean => hasMergeLine(comment) && !hasOtherLines(comment);
 
-/** Nothing shows where a pasted mail ends, so a `/peer` line below its headers may be a stranger's. */
+/** Whether a `/peer` line is ignored, because it may be a part of somebody else's mail. */
 export const hasCommandBelowMail = (comment: string): boolean =>
-  /^ {0,3}\/peer(?![\w/-])/im.test(findPastedMail(comment));
+  /^ {0,3}\/peer(?![\w/-])/im.test(splitOwnText(comment).doubtful);
 
 function hasOtherLines(comment: string): boolean {
   const text = stripInvisible(comment);
@@ -206,7 +206,7 @@ function withoutModel(line: string): Pick<CandidateLine, 'line' | 'model'> {
  */
 function findCandidateLines(comment: string): readonly CandidateLine[] {
   // Chat apps add invisible characters, and Chinese and Japanese keyboards type a full-width slash.
-  const text = stripInvisible(withoutOriginalMessage(comment)).replaceAll(/\uFF0F(?=peer)/gi, '/');
+  const text = stripInvisible(splitOwnText(comment).own).replaceAll(/\uFF0F(?=peer)/gi, '/');
   if (!/^ {0,3}[`*_]{0,3}\/peer/im.test(text)) return [];
   const tokens: ReturnType<typeof markdown.parse> = [];
   markdown.block.parse(text, markdown, {}, tokens);

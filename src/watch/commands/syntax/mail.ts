@@ -23,7 +23,7 @@ const closingPattern = /^(?:(?:(?:best|kind|many) )?(?:regards|thanks|wishes)|be
 const namePattern = /^\p{Lu}[\p{Ll}.'-]*(?: \p{Lu}[\p{L}.'-]*){0,2}$/u;
 
 /** Removes an original message that a mail program has appended without quoting it. */
-export function withoutOriginalMessage(comment: string): string {
+function withoutOriginalMessage(comment: string): string {
   const text = comment.replaceAll('\r\n', '\n');
   const headerIndex = text.search(originalMessagePattern);
   if (headerIndex < 0) return text;
@@ -33,15 +33,28 @@ export function withoutOriginalMessage(comment: string): string {
   return isInCodeBlock ? text : ownText;
 }
 
-/** GitHub and Gitea end each notification with one of these. */
-const notificationFooterPattern = /reply to this email directly|^\W*view it on /im;
+/** GitHub and Gitea end each notification with one of these. A mail program may wrap the line. */
+const notificationFooterPattern = /reply\s+to\s+this\s+email\s+directly|^\W*view it on (?:GitHub|Gitea|Forgejo)/im;
 
 export const hasNotificationFooter = (text: string): boolean => notificationFooterPattern.test(text);
 
-/** Returns what `withoutOriginalMessage` removes, unless it is a notification of the forge. A person may have pasted it. */
-export function findPastedMail(comment: string): string {
-  const mail = comment.replaceAll('\r\n', '\n').slice(withoutOriginalMessage(comment).length);
-  return hasNotificationFooter(mail) ? '' : mail;
+/** An empty line, or the line of a mail's header that names its sender. */
+const paragraphEndPattern = /\n[ \t]*\n|\n(?=.*[\w*]@[\w*][\w*.-]*>)/;
+
+/**
+ * Splits a comment into the text whose commands are the author's, and a rest that may be somebody else's: a pasted
+ * mail, or a notification. A footer outside a quote shows a notification whose headers are of an unknown form. Nothing
+ * then shows where the notification starts, so only the first paragraph is surely the author's.
+ */
+export function splitOwnText(comment: string): { readonly own: string; readonly doubtful: string } {
+  const own = withoutOriginalMessage(comment);
+  const unquoted = own.split('\n').filter((line) => !quotePattern.test(line));
+  if (hasNotificationFooter(unquoted.join('\n'))) {
+    const [firstParagraph = ''] = own.replace(/^\s*\n/, '').split(paragraphEndPattern, 1);
+    return { own: firstParagraph, doubtful: own.slice(own.indexOf(firstParagraph) + firstParagraph.length) };
+  }
+  const mail = comment.replaceAll('\r\n', '\n').slice(own.length);
+  return { own, doubtful: hasNotificationFooter(mail) ? '' : mail };
 }
 
 /** Returns the lines that the author has typed: no quotes, no "wrote:" line above a quote, and no signature. */

@@ -53,7 +53,7 @@ function wordingOf(answer: Answer, label: string): Wording {
       };
     case 'below-mail':
       return {
-        hint: '**issue-mesh** ignored the `/peer` line, because it is below the headers of an e-mail and may be a part of that e-mail. To give the command, post it in a new comment.',
+        hint: '**issue-mesh** ignored the `/peer` line, because it may be a part of an earlier e-mail that this comment contains. To give the command, post it in a new comment.',
       };
     case 'missed':
       return {
