@@ -131,7 +131,7 @@ describe.each([
   async function snapshotAfter(files: Files, script: string, prompt = 'Update the lock file.') {
     personPushes(at.folder, files);
     const task = taskFor(at.origin, { prompt });
-    const workspace = await workspacesIn(at.home).open(requestFor(at.origin, { task, trustsCommits: true }));
+    const workspace = await workspacesIn(at.home).open(requestFor(at.origin, { task, canAskAgent: true }));
     agent(workspace, `echo b > a.txt; ${script}; ${commits}`);
     const snapshot = await workspace.commits.takeSnapshot(signal);
     if (snapshot.type !== 'commit') throw new Error(JSON.stringify(snapshot));
@@ -166,8 +166,7 @@ describe.each([
 
 describe('files that the agent did not commit with its work', () => {
   const junk = ['server.log', 'debug.py', 'dist/a.js', 'coverage/lcov.info', '.env', 'dev.db', 'dev.db-wal'];
-  // The time of a file has a resolution of some milliseconds.
-  const leaves = `${junk.map(file).join('')} sleep 0.1; echo b > a.txt; echo c > c.txt;`;
+  const leaves = `${junk.map(file).join('')} echo b > a.txt; echo c > c.txt;`;
 
   test('are left out, and named', async () => {
     const found = await published(await at.open(), `${leaves} git add a.txt c.txt; git commit -qm b`);
@@ -183,24 +182,17 @@ describe('files that the agent did not commit with its work', () => {
     ]);
   });
 
-  test('stay if it may have forgotten them: tests, files beside others of their kind, and what its change needs', async () => {
-    const more = ['test/new.test.ts', 'packages/web/more.js', 'data/table.csv'].map(file).join('');
-    const script = `${more} sleep 0.1; echo 'read("data/table.csv")' > a.txt; echo c > c.md; git add a.txt c.md; git commit -qm b`;
-    const found = await published(await at.open(), script);
-    expect(found).toEqual({
-      files: ['a.txt', 'c.md', 'data/table.csv', 'packages/web/more.js', 'test/new.test.ts'],
-      leftBehind: [],
-    });
+  test('are left out too if they are newer than the commit, or stand beside others of their kind', async () => {
+    const later = ['.env', 'test/new.test.ts', 'packages/web/more.js'].map(file).join('');
+    const found = await published(await at.open(), `echo b > a.txt; git commit -qam b; ${later}`);
+    expect([found.files, found.leftBehind.length]).toEqual([['a.txt'], 3]);
   });
 
-  test('stay after `git commit -a`, unless their names tell what they are', async () => {
-    const found = await published(await at.open(), `${leaves} rm c.txt; git commit -qam b`);
-    expect(found.files).toEqual(['a.txt', 'debug.py']);
-  });
-
-  test('stay if they are newer, or if the agent commits nothing', async () => {
-    const later = `echo b > a.txt; echo c > c.txt; git add -A; git commit -qm b; sleep 0.1; ${file('notes.md')}`;
-    expect((await published(await at.open(), later)).files).toEqual(['a.txt', 'c.txt', 'notes.md']);
+  test('stay if the agent commits nothing', async () => {
+    expect((await published(await at.open(), `echo b > a.txt; ${file('notes.md')}`)).files).toEqual([
+      'a.txt',
+      'notes.md',
+    ]);
   });
 });
 
@@ -231,9 +223,9 @@ describe('another repository', () => {
   });
 
   test.each([true, false])(
-    'is published once the agent has removed its `.git`; commits are trusted: %s',
-    async (trustsCommits) => {
-      const workspace = await workspacesIn(at.home).open(requestFor(at.origin, { trustsCommits }));
+    'is published once the agent has removed its `.git`; it can be asked: %s',
+    async (canAskAgent) => {
+      const workspace = await workspacesIn(at.home).open(requestFor(at.origin, { canAskAgent }));
       const files = ['app/main.rs', 'app/.env', 'b.txt', 'notes.md'].map(file).join(' ');
       agent(workspace, `git init -q app; ${files} sleep 0.05; git add b.txt; git commit -qm b`);
       expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({ type: 'complaint' });

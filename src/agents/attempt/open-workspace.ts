@@ -159,8 +159,8 @@ async function openFrom(
   const { job, event: eventId, remote, executor, workspaces, identity, isCold, others, backoffMs, signal } = deps;
   const { sessionFormat, coAuthor = null } = executor;
   // A program may not understand the question about files beside its commits.
-  const trustsCommits = executor.name !== 'command';
-  const attempt = { task: job.task, attempt: job.attempt, eventId, identity, coAuthor, sessionFormat, trustsCommits };
+  const canAskAgent = executor.name !== 'command';
+  const attempt = { task: job.task, attempt: job.attempt, eventId, identity, coAuthor, sessionFormat, canAskAgent };
   const request = { ...attempt, remote, savedWork, retainedTaskId, publishedWork, isCold, others, signal };
   const model = job.task.body.model ?? deps.model ?? null;
   const readAttribution: OpenWorkspaceRequest['readAttribution'] = async (readFile) =>

@@ -22,7 +22,7 @@ import {
 } from './import.ts';
 import { borrowObjects } from './objects.ts';
 import { type Artifacts, findArtifacts, revertArtifacts } from './staging/artifacts.ts';
-import { excludeLeftovers } from './staging/leftovers.ts';
+import { excludeAccidents, excludeLeftovers } from './staging/leftovers.ts';
 import { restoreLineEndings } from './staging/line-endings.ts';
 import { stageClone } from './staging/stage.ts';
 import { findStrandedWork, type StrandedWork } from './stranded-work.ts';
@@ -159,7 +159,7 @@ export async function readNewTextFiles(request: SnapshotRequest): Promise<readon
   if (rawWork.tree === rawWork.baseTree) return [];
   const options = publishGitOptions(request);
   const paths = await changedPaths(rawWork.baseTree, rawWork.tree, options);
-  const { work } = await excludeLeftovers({ ...request, trustsCommits: false }, rawWork, paths);
+  const { work } = await excludeAccidents(request, rawWork, paths);
   const changes = await diffTrees(request.start, work.tree, { ...options, env: work.cloneObjectsEnv });
   const newFiles = changes.filter(({ before }) => before === null);
   const files: TextFile[] = [];

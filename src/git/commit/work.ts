@@ -26,8 +26,8 @@ export interface SnapshotRequest extends ReadWorkRequest, CommitMetadata {
   readonly branch: string;
   /** Whether changes to CI workflow files may be published. */
   readonly allowWorkflows: boolean;
-  /** Whether the agent's commits say which new files belong to its work. Otherwise the peer guesses. */
-  readonly trustsCommits?: boolean;
+  /** Whether the agent can be asked about new files that it has left out of its commits. */
+  readonly canAskAgent?: boolean;
   /** The nested repositories whose `.git` the agent was asked to remove. Their files count even without a commit. */
   readonly requestedFolders?: readonly string[];
   /** The task's title and prompt. */

@@ -179,7 +179,7 @@ export class WorkingTree {
       ...this.pending,
       submodules: submodules.mirrorDirsByPath,
       review: this.#context.restoredWork?.review ?? null,
-      trustsCommits: this.#context.trustsCommits === true,
+      canAskAgent: this.#context.canAskAgent === true,
       artifacts: this.#artifacts,
       setUpAtMs: this.setUpAtMs,
       lentFiles: this.#lentFiles,

@@ -27,7 +27,7 @@ export interface Attempt {
   /** The format in which the executor saves the agent's conversation (its session). Null if the executor saves none. */
   readonly sessionFormat: string | null;
   /** As in `SnapshotRequest`. */
-  readonly trustsCommits?: boolean;
+  readonly canAskAgent?: boolean;
   /** Gets a line for the log if a file is committed differently than the agent has left it. */
   readonly onNotice?: (text: string) => void;
   /** The other repositories that the attempt may read. */

@@ -33,3 +33,12 @@ test('what an agent commits is published, whatever it looks like, with one co-au
     'Co-authored-by: Claude <noreply@anthropic.com>',
   ]);
 });
+
+test('a program that has committed is not asked, and its other new files are left out and named', async () => {
+  pc.opensPullRequests();
+  const { job, published, log } = pc.start('echo b > a.txt; git commit -qam Change; echo PORT=80 > .env; echo Done.');
+  await published();
+  expect(pc.filesOf(job.task)).toEqual(['a.txt']);
+  expect(pc.forge.pulls[0]?.body).toMatch(/Not included.*```text\n\.env\n```/s);
+  expect(await log()).not.toContain('asking the agent');
+});

@@ -1,7 +1,6 @@
-import type { Stats } from 'node:fs';
-import { lstat, readlink } from 'node:fs/promises';
+import { readlink } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
-import { basename, dirname, extname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { FileList } from '../../../ecosystems/file-list.ts';
 import { isTestFile } from '../../../ecosystems/table.ts';
 import { commitIdSchema } from '../../../protocol/values/ids.ts';
@@ -35,15 +34,15 @@ const isRequested = (path: string, { requestedFolders = [] }: SnapshotRequest): 
   );
 
 /**
- * Removes files from the work that the agent left by accident. Unless its commits tell, these are probably such files:
+ * Removes files from the work that the agent left by accident. If the agent has committed, those are the new files
+ * outside its commits. Unless a model's commits tell, these are probably such files too:
  *
  * - lock files that a package manager wrote as a side effect,
  * - runtime output such as logs,
- * - symlinks to this PC's home or temp folder,
- * - files that the agent created before its last commit, but did not commit.
+ * - symlinks to this PC's home or temp folder.
  *
- * A file is kept if the task or the change mentions it, if the repository has similar files, or if the agent committed
- * it and changed nothing else. A lock file of the wrong package manager is kept only if the task names it.
+ * Such a file is kept if the task or the change mentions it, if the repository has similar files, or if the agent
+ * committed it and changed nothing else. A lock file of the wrong package manager is kept only if the task names it.
  * `agentPaths` are the files that the agent changed.
  */
 export async function excludeLeftovers(
@@ -55,8 +54,8 @@ export async function excludeLeftovers(
     (path) => lockFileNames.has(basename(path)) && !request.taskText.includes(basename(path)),
   );
   const foreignPaths = await filterLockFiles(unnamedPaths, isForeignLockFile, request, work, agentPaths);
-  if (foreignPaths.length === 0) return excludeAccidents(request, work, agentPaths);
-  const cleaned = await excludeAccidents(
+  if (foreignPaths.length === 0) return excludeStrays(request, work, agentPaths);
+  const cleaned = await excludeStrays(
     request,
     { ...work, tree: await revertFiles(foreignPaths, request, work) },
     agentPaths.filter((path) => !foreignPaths.includes(path)),
@@ -64,7 +63,23 @@ export async function excludeLeftovers(
   return { ...cleaned, excludedPaths: [...foreignPaths, ...cleaned.excludedPaths] };
 }
 
-async function excludeAccidents(
+/** A model chooses what it commits. A program may run `git add -A`, so its commits can hold accidents too. */
+async function excludeStrays(
+  request: SnapshotRequest,
+  work: Work,
+  agentPaths: readonly string[],
+): Promise<CleanedWork> {
+  const hasCommits = work.history.agentCommits.length > 0;
+  if (hasCommits && request.canAskAgent) return excludeUncommitted(request, work, agentPaths);
+  const guessed = await excludeAccidents(request, work, agentPaths);
+  // The commits of an earlier attempt may be the peer's, and a program that never commits would lose its new files.
+  if (!hasCommits || work.head.commit === request.start) return guessed;
+  const rest = await excludeUncommitted(request, guessed.work, agentPaths);
+  return { work: rest.work, excludedPaths: [...new Set([...guessed.excludedPaths, ...rest.excludedPaths])] };
+}
+
+/** Guesses the accidents, whatever the agent has committed. */
+export async function excludeAccidents(
   request: SnapshotRequest,
   work: Work,
   agentPaths: readonly string[],
@@ -72,8 +87,6 @@ async function excludeAccidents(
   const { baseTree, tree } = work;
   const unchangedResult = { work, excludedPaths: [] };
   if (tree === baseTree) return unchangedResult;
-  if (request.trustsCommits && work.history.agentCommits.length > 0)
-    return excludeUncommitted(request, work, agentPaths);
   const { baseFiles } = work.staged;
   const candidates = await findLeftoverCandidates(request, work, agentPaths);
   if (candidates.length === 0) return unchangedResult;
@@ -104,7 +117,7 @@ async function excludeUncommitted(
   agentPaths: readonly string[],
 ): Promise<CleanedWork> {
   const options = { ...publishGitOptions(request), env: work.cloneObjectsEnv };
-  if (work.tree === work.head.tree) return { work, excludedPaths: [] };
+  if (work.tree === work.baseTree || work.tree === work.head.tree) return { work, excludedPaths: [] };
   const trees = [work.head.tree, ...work.history.parents];
   const knownFiles = (await Promise.all(trees.map((tree) => listTreeFiles(tree, options)))).flat();
   const knownPaths = new Set(knownFiles.map(({ path }) => path));
@@ -171,46 +184,11 @@ async function findLeftoverCandidates(request: SnapshotRequest, work: Work, agen
     ...(await findIncidentalLockFiles(request, work, agentPaths)),
     ...logs,
     ...localSymlinks,
-    ...(await findUncommittedFiles(request, work, agentPaths)),
   ]);
   return [...candidates].filter((path) => !taskText.includes(basename(path)));
 }
 
 const homeAndTempFolders = [homedir(), tmpdir()];
-
-/**
- * Returns the files that the agent created before its last commit, but did not commit. Skips a file if it is a test, or
- * if its folder has committed files of the same type.
- */
-async function findUncommittedFiles(request: SnapshotRequest, work: Work, agentPaths: readonly string[]) {
-  const { baseTree, head, history, staged, cloneObjectsEnv } = work;
-  if (history.agentCommits.length === 0 || head.commit === request.start) return [];
-  const basePaths = new Set(staged.baseFiles.map(({ path }) => path));
-  const committedPaths = await changedPaths(baseTree, head.tree, {
-    ...publishGitOptions(request),
-    env: cloneObjectsEnv,
-  });
-  const committedNewPaths = new Set(committedPaths.filter((path) => !basePaths.has(path)));
-  const folderAndExtensionOf = (path: string): string => `${dirname(path)} ${extname(path) || basename(path)}`;
-  const knownFileKinds = new Set([...basePaths, ...committedNewPaths].map(folderAndExtensionOf));
-  const uncommittedPaths = agentPaths.filter((path) => !basePaths.has(path) && !committedNewPaths.has(path));
-  const unusualPaths = uncommittedPaths.filter(
-    (path) => !knownFileKinds.has(folderAndExtensionOf(path)) && !isTestFile(path) && !isRequested(path, request),
-  );
-  // If the agent committed no new files, it may have used `git commit -a`, which skips new files. In that case, a file
-  // is a candidate only if its path looks generated.
-  const candidates =
-    committedNewPaths.size > 0 ? unusualPaths : unusualPaths.filter((path) => likelyGeneratedPattern.test(path));
-  // The reflog's mtime is the time of the agent's last commit.
-  const reflogStats = await lstat(join(request.clone, '.git', 'logs', 'HEAD')).catch(() => null);
-  const createdTimes = await Promise.all(
-    candidates.map((path) => lstat(join(request.clone, path)).then(createdAtMs, () => Infinity)),
-  );
-  return candidates.filter((_, i) => (createdTimes[i] ?? Infinity) < (reflogStats?.mtimeMs ?? 0));
-}
-
-/** Returns a file's creation time, or its mtime if the file system does not record one. */
-const createdAtMs = ({ birthtimeMs, mtimeMs }: Stats): number => (birthtimeMs > 0 ? birthtimeMs : mtimeMs);
 
 /** Shortens a list of paths: all files in a folder that the base lacks become one entry, such as `dist/`. */
 function collapseNewFolders(paths: readonly string[], baseFiles: readonly GitFileEntry[]): readonly string[] {
