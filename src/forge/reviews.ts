@@ -284,6 +284,13 @@ export interface Push extends TimelineEvent {
   readonly replacesBranch?: boolean;
 }
 
+/** A commit of a pull request's base branch, or its first digits. */
+export interface EarlierBase {
+  readonly base: string;
+  /** When the pull request had that branch as its base. Absent if it is the present base branch. */
+  readonly at?: number;
+}
+
 /** The pull request was reopened, or got another base branch. */
 export interface PullReset extends TimelineEvent {
   readonly type: 'reopened' | 'retargeted';
@@ -329,6 +336,8 @@ export interface Reviews {
   listCommitMessages(pull: number): Promise<readonly string[]>;
   /** Lists the pushes to a pull request's branch, oldest first. It may lag. Null if the forge does not say. */
   listPushes(pull: Pick<Pull, 'number' | 'branch' | 'openedAt'>): Promise<readonly Push[] | null>;
+  /** Lists commits that the base branch has had, and that a force push may have removed. Oldest first. */
+  listEarlierBases(pull: Pick<Pull, 'number' | 'base'>): Promise<readonly EarlierBase[]>;
   /** With `type`, finds the last one of that type. */
   findLastReset(pull: number, type?: PullReset['type']): Promise<PullReset | null>;
   /** Lists submitted reviews, oldest first. A pending review and its line comments are never listed. */

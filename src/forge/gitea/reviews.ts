@@ -1,10 +1,12 @@
 import { z } from 'zod';
 import { parseJsonAs } from '../../base/parse-json.ts';
 import { type CommitId, commitIdSchema, wallMs } from '../../protocol/values/ids.ts';
+import type { CodeHost } from '../code-host.ts';
 import { ForgeError, nullIfNotFound } from '../errors.ts';
 import {
   type CheckAddress,
   countApprovals,
+  type EarlierBase,
   type MergeRules,
   type NewPull,
   type Pull,
@@ -57,14 +59,16 @@ const mergeStylesSchema = z.looseObject({ default_merge_style: z.string() }).tra
 export class GiteaReviews implements Reviews {
   readonly #api: GiteaApi;
   readonly #path: string;
+  readonly #host: Pick<CodeHost, 'findParent'>;
   readonly #conflicts: Conflicts;
   readonly #fingerprints: Fingerprints;
   /** Until when each base branch counts as one that takes only up-to-date branches. */
   readonly #strictUntil = new Map<string, number>();
 
-  constructor(api: GiteaApi, path: string) {
+  constructor(api: GiteaApi, path: string, host: Pick<CodeHost, 'findParent'>) {
     this.#api = api;
     this.#path = path;
+    this.#host = host;
     this.#conflicts = new Conflicts(api, path);
     this.#fingerprints = new Fingerprints(api, path);
   }
@@ -135,6 +139,15 @@ export class GiteaReviews implements Reviews {
       const replacesBranch = index === 0 || push?.is_force_push === true;
       return commit === undefined ? [] : { commit, at, sequence, replacesBranch, ...(user && { by: user.login }) };
     });
+  }
+
+  /** Gitea keeps no history of a branch. But the commits with which a pull request was opened start from its base. */
+  async listEarlierBases({ number }: Pick<Pull, 'number'>): Promise<readonly EarlierBase[]> {
+    const opening = (await this.#fetchTimeline(number)).find(({ type }) => type === 'pull_push');
+    const push = opening && parseJsonAs(pushSchema, opening.body);
+    const [first] = push?.is_force_push === false ? push.commit_ids : [];
+    const base = first && (await this.#host.findParent(first));
+    return opening && base ? [{ base, at: opening.created_at }] : [];
   }
 
   async findLastReset(pull: number, wanted?: PullReset['type']): Promise<PullReset | null> {

@@ -26,7 +26,7 @@ export function openGitea(address: ForgeAddress, env: Environment, options: Forg
     repository: (name) => {
       const path = `/repos/${encodePath(slugOf(name))}`;
       const host = new GiteaCodeHost(api, path);
-      return { server, name, host, tracker: new GiteaTracker(api, path), reviews: new GiteaReviews(api, path) };
+      return { server, name, host, tracker: new GiteaTracker(api, path), reviews: new GiteaReviews(api, path, host) };
     },
     parseWebhook,
   };

@@ -1,7 +1,8 @@
 import { z } from 'zod';
-import { wallMs } from '../../protocol/values/ids.ts';
+import { commitIdSchema, wallMs } from '../../protocol/values/ids.ts';
 import { nullIfInaccessible, nullIfNotFound } from '../errors.ts';
 import {
+  type EarlierBase,
   type Pull,
   type PullReset,
   type Push,
@@ -75,6 +76,7 @@ export function createReviews(client: RepositoryClient): Reviews {
     listCommitMessages: async (pull) =>
       (await nullIfNotFound(client.list(messageSchema, `/pulls/${pull}/commits`))) ?? [],
     listPushes: (pull) => listPushes(client, pull),
+    listEarlierBases: ({ base }) => listReplacedTips(client, base),
     async findLastReset(pull, wanted) {
       const events = await client.list(eventSchema, `/issues/${pull}/events`);
       const resets = events.flatMap(({ event, created_at: at }): PullReset | [] => {
@@ -163,6 +165,12 @@ async function listPushes(
   const createdAt = activities?.find(isCreation)?.timestamp ?? 0;
   const pushes = activities?.filter((one) => one.activity_type !== 'branch_deletion' && one.timestamp >= createdAt);
   return pushes?.map(toPush).reverse() ?? null;
+}
+
+async function listReplacedTips(client: RepositoryClient, branch: string): Promise<readonly EarlierBase[]> {
+  const query = { ref: `refs/heads/${branch}`, activity_type: 'force_push' };
+  const pushes = await nullIfInaccessible(client.list(z.object({ before: commitIdSchema }), '/activity', query));
+  return (pushes ?? []).map(({ before }) => ({ base: before })).reverse();
 }
 
 const toPush = ({ after, timestamp, activity_type: type, actor }: z.infer<typeof activitySchema>): Push => ({

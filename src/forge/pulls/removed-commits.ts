@@ -5,14 +5,8 @@
 
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { findMergeBaseWithBranch } from '../code-host.ts';
-import type { Pull } from '../reviews.ts';
+import type { EarlierBase, Pull } from '../reviews.ts';
 import type { ForgeRepository } from '../server.ts';
-
-/** A commit that was the tip of the base branch, by its first digits, and when its task began. */
-export interface RecordedBase {
-  readonly base: string;
-  readonly at: number;
-}
 
 /**
  * Returns the newest commit of the head that the base branch has had, and has no longer. `bases` are oldest first.
@@ -22,18 +16,19 @@ export async function findRemovedCommit(
   { host, reviews }: ForgeRepository,
   { number, head, base: branch }: Pick<Pull, 'number' | 'head' | 'base'>,
   baseTip: CommitId | null,
-  bases: readonly RecordedBase[],
+  bases: readonly EarlierBase[],
 ): Promise<CommitId | null> {
   if (baseTip === null) return null;
   const known = new Set<string>([baseTip]);
-  for (const { base, at } of bases.toReversed()) {
+  for (const { base, at = Infinity } of bases.toReversed()) {
     if ([...known].some((commit) => commit.startsWith(base))) continue;
     const shared = await host.findMergeBase(base, head);
     const isNew = shared !== null && !known.has(shared);
     known.add(base).add(shared ?? base);
     if (!isNew || (await findMergeBaseWithBranch(host, branch, shared)) === shared) continue;
     // An earlier result is about another branch, such as the parent of a stack, which may have been squashed.
-    return at >= ((await reviews.findLastReset(number, 'retargeted'))?.at ?? 0) ? shared : null;
+    if (at >= ((await reviews.findLastReset(number, 'retargeted'))?.at ?? 0)) return shared;
+    known.delete(shared);
   }
   return null;
 }

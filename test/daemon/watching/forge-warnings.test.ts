@@ -57,7 +57,34 @@ describe('a commit that a force push has removed from the base branch', () => {
   });
 });
 
+/** The mesh first tests the pull request after a force push. */
+async function approveAfterForcePush(mesh: Awaited<ReturnType<typeof startWithOthersPull>>, hasRemovedCommit: boolean) {
+  const removed = commitOn(mesh, 'main', 'Add a password');
+  moveBranch(mesh, updateBranch, commitOn(mesh, hasRemovedCommit ? removed : 'main', 'work'));
+  moveBranch(mesh, 'main', commitOn(mesh, removed, 'Add more'));
+  mesh.github.forcePush('main', `${removed}~`);
+  await mesh.say('/peer merge');
+  await mesh.settle();
+}
+
+test('a commit that was removed before the first test stops the merge too, until a second `/peer merge`', async () => {
+  await using mesh = await startWithOthersPull();
+  await approveAfterForcePush(mesh, true);
+  expect(await mesh.reason()).toBe('removed-commits');
+  await mesh.say('/peer merge');
+  await mesh.settle();
+  mesh.endStep();
+  expect(await mesh.reason()).toBe('merged');
+});
+
 describe('no warning about removed commits goes to', () => {
+  test('a branch without the commits of a force push', async () => {
+    await using mesh = await startWithOthersPull();
+    await approveAfterForcePush(mesh, false);
+    mesh.endStep();
+    expect(await mesh.reason()).toBe('merged');
+  });
+
   test('a branch that its bot has rebased', async () => {
     await using mesh = await startWithOthersPull();
     await mesh.say('/peer');

@@ -16,7 +16,7 @@ test('a thorough search finds a pull request after which 300 others have ended',
   const closed = [...Array.from({ length: 300 }, (_, index) => pullFrom('update', index + 2)), pullFrom('parent', 1)];
   const list = async (_schema: unknown, _path: string, _query: object, isEnough?: (...args: unknown[]) => boolean) =>
     isEnough === undefined ? [] : closed.slice(0, isEnough([], 2) ? 100 : undefined);
-  const reviews = new GiteaReviews({ list } as unknown as GiteaApi, '');
+  const reviews = new GiteaReviews({ list } as unknown as GiteaApi, '', { findParent: async () => null });
   expect(await reviews.listPullsFrom('parent')).toEqual([]);
   expect(await reviews.listPullsFrom('parent', true)).toMatchObject([{ number: 1 }]);
 });

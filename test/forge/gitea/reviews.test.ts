@@ -53,6 +53,16 @@ describe.skipIf(lacksGitea)(onGitea('pull requests on Gitea'), () => {
     expect(await reviews.merge(number, head, false, 'main')).toBe(true);
   });
 
+  test('the commit from which a pull request was opened is known after a force push has removed it', async () => {
+    const { repository, reviews } = await start();
+    const removed = await repository.commit('main', 'password.txt', 'made-up\n');
+    await repository.commit('later', 'a.txt', 'a\n', 'main');
+    await repository.commit('later', 'b.txt', 'b\n');
+    const pull = await reviews.fetchPull((await repository.openPull('later')).number);
+    git(repository.clone(), 'push', '--quiet', '--force', 'origin', 'main~:main');
+    expect(await reviews.listEarlierBases(pull)).toMatchObject([{ base: removed }]);
+  });
+
   test('the timeline tells the order of a push, a comment, a new base branch and a reopening', async () => {
     const { repository, reviews, number } = await start();
     const { tracker } = clientOf(gitea, repository, gitea.bot);

@@ -33,6 +33,7 @@ interface Variant {
 /** The description calls these plain strings, and explains them only in words. */
 const stringsByField: Readonly<Record<string, string>> = {
   sha: commit,
+  before: commit,
   after: commit,
   state: 'open',
   created_at: time,

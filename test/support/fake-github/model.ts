@@ -104,6 +104,7 @@ export class RepositoryState {
   readonly files: NonNullable<FakeRepository['files']>;
   readonly issues: IssueState[] = [];
   readonly pulls: PullState[] = [];
+  readonly forcePushes: { ref: string; before: string; after: string; timestamp: string }[] = [];
   readonly discussion = new Discussion(
     () => this.time(),
     () => this.#mergeReady(),

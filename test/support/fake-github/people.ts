@@ -92,6 +92,14 @@ export class People {
     this.change('base_ref_changed', number, 'octocat', slug);
   }
 
+  forcePush(branch: string, commit: string, slug?: string): void {
+    const repository = this.#find(slug);
+    const ref = `refs/heads/${branch}`;
+    const [before, after] = [git(repository.gitDir, 'rev-parse', ref), git(repository.gitDir, 'rev-parse', commit)];
+    git(repository.gitDir, 'update-ref', ref, after);
+    repository.forcePushes.push({ ref, before, after, timestamp: repository.time() });
+  }
+
   /** Somebody gets or loses access. */
   setAccess(login: string, rights: RepositoryState['people'][string], slug?: string): void {
     const repository = this.#find(slug);

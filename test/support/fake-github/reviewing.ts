@@ -41,7 +41,10 @@ export const reviewing: Readonly<Record<string, Operation>> = {
         activity_type: index === 0 ? 'branch_creation' : 'push',
       }),
     );
-    return ok(activities.reverse());
+    const forcePushes = repository.forcePushes
+      .filter(({ ref }) => ref === query.ref)
+      .map((push) => fill(shapes.description, 'activity', { ...push, actor: null, activity_type: 'force_push' }));
+    return ok(query.activity_type === 'force_push' ? forcePushes.reverse() : activities.reverse());
   },
   'pulls/list-review-comments': (call) =>
     withPull(call, ({ number }) => {

@@ -296,6 +296,7 @@ function reviewsOf(forge: MemoryForge, seen: Seen): Reviews {
       return toPull(pullOf(number));
     },
     findLastReset: async (number) => pullOf(number).resets.at(-1) ?? null,
+    listEarlierBases: async () => [],
     listPushes: async ({ number }) => [...pullOf(number).pushes],
     listPullsFrom: async (branch) =>
       existing()

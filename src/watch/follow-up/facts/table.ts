@@ -16,8 +16,8 @@ import {
   hasRoutineConflict,
   type Repair,
 } from '../../../forge/pulls/pull-commits.ts';
-import { findRemovedCommit, type RecordedBase } from '../../../forge/pulls/removed-commits.ts';
-import { countBlockingThreads, type PullCheck, type RuleState } from '../../../forge/reviews.ts';
+import { findRemovedCommit } from '../../../forge/pulls/removed-commits.ts';
+import { countBlockingThreads, type EarlierBase, type PullCheck, type RuleState } from '../../../forge/reviews.ts';
 import type { RelatedUpdate } from '../../../forge/updates/history.ts';
 import { checksFile } from '../../../protocol/checks.ts';
 import { type CommitId, taskIdSchema } from '../../../protocol/values/ids.ts';
@@ -190,8 +190,14 @@ export const facts = {
     lifetimeMs: fiveMinutes,
     isReloadedBeforeMerge: true,
   }),
+  earlierBases: defineFact({
+    load: ({ forge, pull }) => forge.reviews.listEarlierBases(pull),
+    key: byBase,
+    lifetimeMs: fiveMinutes,
+    isReloadedBeforeMerge: true,
+  }),
   removedCommit: defineFact({
-    load: ({ forge, pull, baseTip }, bases: readonly RecordedBase[]) => findRemovedCommit(forge, pull, baseTip, bases),
+    load: ({ forge, pull, baseTip }, bases: readonly EarlierBase[]) => findRemovedCommit(forge, pull, baseTip, bases),
     key: ({ pull, baseTip }, bases) => [pull.head, baseTip, bases],
     lifetimeMs: forever,
     isReloadedBeforeMerge: true,

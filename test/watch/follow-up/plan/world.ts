@@ -196,6 +196,7 @@ export class PullWorld {
       fetchFailureDetails: answer({ step: null, log: 'no', annotations: [] }),
       findLastReset: answer(null),
       listPushes: answer([]),
+      listEarlierBases: answer([]),
       countMergesInto: answer(0),
     };
     const host = {

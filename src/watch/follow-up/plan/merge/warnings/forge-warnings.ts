@@ -1,7 +1,6 @@
 /** The warnings that come neither from the mesh's results nor from CI: a review bot's verdict, and removed commits. */
 
-import type { RecordedBase } from '../../../../../forge/pulls/removed-commits.ts';
-import type { LineComment, ThreadStatus } from '../../../../../forge/reviews.ts';
+import type { EarlierBase, LineComment, ThreadStatus } from '../../../../../forge/reviews.ts';
 import { isMeshPullComment } from '../../../../../forge/text/replies.ts';
 import type { CommitId } from '../../../../../protocol/values/ids.ts';
 import type { Work } from '../../../../../view/work.ts';
@@ -16,7 +15,9 @@ import { isAccepted, type KeyedWarning, withKey } from './acceptance.ts';
 /** Lists the warnings that nobody has seen or accepted. */
 export function* listForgeWarnings(input: PlanInput, state: ApprovalState): Rule<readonly KeyedWarning[]> {
   const { pull, work, threads, restriction } = input;
-  const bases = listRecordedBases(work);
+  // Each of the forge's entries costs a comparison, so they are read only before a merge.
+  const ofForge = state.type === 'given' ? yield* facts.earlierBases() : [];
+  const bases = [...ofForge, ...listRecordedBases(work)];
   const removed = bases.length === 0 ? null : yield* facts.removedCommit(bases);
   const verdict = findBotVerdict(pull, listBotFindings(pull, threads, restriction));
   // The pull request shows the check and the findings, so a person who approves afterwards has seen them.
@@ -28,7 +29,7 @@ export function* listForgeWarnings(input: PlanInput, state: ApprovalState): Rule
 }
 
 /** Lists the tips of the base branch that the results on this pull request were checked with, oldest first. */
-const listRecordedBases = (work: Work | null): readonly RecordedBase[] =>
+const listRecordedBases = (work: Work | null): readonly EarlierBase[] =>
   (work?.steps ?? []).flatMap(({ result, createdAt }) =>
     result?.base !== undefined && result.pullRequest?.number === work?.pull?.number
       ? { base: result.base, at: Date.parse(createdAt) }
