@@ -16,6 +16,8 @@ test.each([
   [file.replace('    steps', '\u00a0 \u00a0 steps'), 'line 3: replace the no-break'],
   [file.replace('run: ./all', 'run:\u00a0./all'), 'line 5: replace the no-break'],
   [file.replace('./all', 'npm\u00a0test'), 'line 5: run: replace the no-break'],
+  [file.replace(' ./all', ''), 'line 5: run: expected a command'],
+  [file.replace('./all', '" "'), 'line 5: run: expected a command'],
   ['', 'line 1: expected "jobs"'],
 ])('a mistake names its line: %#', (text, mistake) => {
   expect(findMistake(text)).toContain(mistake);

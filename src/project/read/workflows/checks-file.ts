@@ -25,7 +25,10 @@ const oddSpace = /(?<=^|[\t\n -~])[\u00a0\u2000-\u200a\u202f\u3000]/;
 const oddSpaceMistake = 'replace the no-break or other special space with a plain space';
 const hasOddSpace = (code: string): boolean => oddSpace.test(code.replaceAll(/"[^"]*"|'[^']*'|#.*/g, ''));
 /** A here-document is text, in which such a space may be meant. */
-const run = scalar.refine((code) => !hasOddSpace(`${code}`.split('<<', 1)[0] ?? ''), oddSpaceMistake).optional();
+const run = scalar
+  .refine((code) => `${code ?? ''}`.trim() !== '', 'expected a command, such as "npm test"')
+  .refine((code) => !hasOddSpace(`${code}`.split('<<', 1)[0] ?? ''), oddSpaceMistake)
+  .optional();
 
 const service = z.strictObject({
   ...serviceSchema.shape,
