@@ -246,6 +246,11 @@ export interface Ecosystem {
    * folder in its manifest.
    */
   readonly testsAllProjects?: true;
+  /** Returns the folders of the projects and members whose sources import a changed one, whatever their manifests list. */
+  readonly findImportingFolders?: (
+    projects: readonly Tree[],
+    changedPaths: readonly string[],
+  ) => Promise<ReadonlySet<string>>;
   /** Where an install puts third-party packages, relative to the project. `**` stands for any folder. Checks keep them. */
   readonly installed?: readonly string[];
   /** Set if its install runs only third-party code. What that writes to any cache folder belongs to the packages. */

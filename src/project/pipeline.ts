@@ -200,6 +200,8 @@ interface StepBase {
   readonly builds: readonly { readonly projectId: string; readonly folder: string }[];
   /** Set if it runs a package's `build` script as a check, or prepares that. It runs even after the allowance is used up. */
   readonly isPackageBuild?: true;
+  /** Set for a step of `.peer/checks.yml`. No CI runs it later, so the peer never leaves it out, or cuts it short. */
+  readonly mustFinish?: true;
   /** Set if it runs tests, and makes nothing that a linter or a build would need. */
   readonly isOnlyTests?: true;
 }
@@ -275,7 +277,7 @@ export const isBuildStep = (step: Step): boolean =>
 
 /** It gets the time limit of tests, and its time counts against no allowance. Its job always starts. */
 export const hasOwnTime = (step: Step): boolean =>
-  step.isPackageBuild === true || (step.type === 'script' && step.usesBrowser === true);
+  step.mustFinish === true || step.isPackageBuild === true || (step.type === 'script' && step.usesBrowser === true);
 
 export const stepIdsOf = (strategy: readonly TestRun[]): readonly string[] =>
   strategy.flatMap(({ stepIds }) => stepIds);

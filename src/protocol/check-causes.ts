@@ -133,6 +133,7 @@ export const causeTable: Readonly<Record<CheckProblem['code'], CauseRow>> = {
   'too-slow': {
     ...ofPc,
     brief: 'it takes too long',
+    problem: (job, pc) => `the job ${job} has timed out on ${pc}: its \`timeout-minutes\` can allow more time`,
     wait: () => 'it takes too long there',
     error: () => 'it takes too long',
   },

@@ -6,7 +6,7 @@ import { readWholeFile } from '../../base/files/regular-file.ts';
 import { createCommand } from '../../ecosystems/ecosystem.ts';
 import { commandNotFoundCode } from '../../project/judge/step.ts';
 import type { Job } from '../../project/pipeline.ts';
-import { toLintJob } from '../../project/read/strategies.ts';
+import { toExtraJob } from '../../project/read/strategies.ts';
 import type { Deadline } from '../../project/run/shell/shell.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import type { Project } from './project.ts';
@@ -36,5 +36,5 @@ export async function runCommitHook(
 /** Returns a job that runs the hook on all changes since `commit`. */
 export function createHookJob(commit: CommitId): Job {
   const line = `${findHookScript}\ntrap "git reset --quiet --soft $(git rev-parse HEAD)" EXIT\ngit reset --quiet --soft ${commit} && "$hook"`;
-  return toLintJob({ command: toHookCommand(line), project: null });
+  return toExtraJob({ command: toHookCommand(line), project: null }, 'check');
 }

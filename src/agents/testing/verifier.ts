@@ -118,6 +118,7 @@ export class Verifier {
       return await verifyChecksFile({ ...withFile, base: before }, isConfined, { checkouts, deadline });
     }
     return await verifyChange({
+      taskId: task.body.source.type === 'pull' ? null : task.id,
       checkouts,
       change: await open(target, '', before, change.pipeline),
       before,

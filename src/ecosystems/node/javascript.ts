@@ -4,6 +4,7 @@ import { createCommand, type Ecosystem, type InstallCommand, type TestSuite } fr
 import { jsonManifest } from '../file-parts.ts';
 import type { Tree } from '../tree.ts';
 import { lacksBuildOutput, needsBuild, testFilePattern, turboBuildsFor } from './build.ts';
+import { findImportingFolders, sourcePattern } from './importers.ts';
 import { findInstallScripts, findOwnInstallParts, readInstallParts } from './install.ts';
 import { createNarrowing } from './narrowing.ts';
 import {
@@ -47,7 +48,7 @@ export const javascript: Ecosystem = {
     forSetup: ['codeload.github.com', 'binaries.prisma.sh', 'download.cypress.io', 'cdn.cypress.io'],
   },
   markerFilePattern: /^package\.json$/,
-  sources: /\.(?:[cm]?[jt]sx?|vue|svelte)$/,
+  sources: sourcePattern,
   // The pattern also matches the sources of native addons, so that this project's tests count for them.
   inputs:
     /(?:^|\/)(?:package\.json|package-lock\.json|npm-shrinkwrap\.json|pnpm-(?:lock|workspace)\.yaml|yarn\.lock|bun\.lockb?|\.npmrc|\.yarnrc(?:\.yml)?|\.?bunfig\.toml|\.?pnpmfile\.[cm]?js|\.yarnclean)$|\.(?:patch|tgz|gyp|cc)$/,
@@ -140,6 +141,7 @@ export const javascript: Ecosystem = {
       manifest.name !== '' || Object.keys({ ...manifest.scripts, ...dependenciesOf(manifest) }).length > 0;
     return isPackage && !(await memberFoldersOf(outer)).has(posix.relative(outer.folder, inner.folder));
   },
+  findImportingFolders,
   isImplicitRootProject: hasTestsWithoutManifest,
   findLints: async (project) => findLints(await readPackage(project)),
   findUntestedFolders: async (project) => {

@@ -11,6 +11,7 @@ import {
   findStep,
   hasNotStarted,
   hasPassed,
+  isTimeout,
   listSteps,
   type PartialInstall,
   type Results,
@@ -188,6 +189,9 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   if (skippedInstall !== undefined) return createVerdict('not-run', { reason: describeSkippedInstall(skippedInstall) });
   if (pipeline.jobs.some((job) => lacksDependencyProof(job, input)))
     return createVerdict('not-run', { reason: 'the tests could not run with only the packages that CI installs' });
+  const unfinished = pipeline.jobs.find((job) => isUnfinished(job, input));
+  if (unfinished !== undefined)
+    return createVerdict('not-run', { problem: { code: 'too-slow', subject: toProblemSubject(unfinished.name) } });
   const unrun = judgeUnrunFiles(input);
   const problem = unrun.problem === null ? findSkipProblem(suites) : undefined;
   const leftRuns = suites.flatMap(({ suite, strategy }) =>
@@ -205,6 +209,12 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
     ...(failingOnBoth.length > 0 && { failingOnBoth }),
   };
 }
+
+/** A timeout on both commits is no old failure: the tests after it have not run, and no CI will run them. */
+const isUnfinished = ({ id, steps }: Job, { change }: JudgeInput): boolean =>
+  (change[id]?.steps ?? []).some(
+    (ended) => isTimeout(ended) && steps.some((step) => step.id === ended.id && step.mustFinish),
+  );
 
 /** Whether the run with CI's own install has failed on the change, and not on the base commit. */
 function lacksDependencyProof({ id, purpose }: Job, { change, start }: JudgeInput): boolean {

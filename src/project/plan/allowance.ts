@@ -50,12 +50,16 @@ export function orderJobs(pipeline: Pipeline, { knownJobs }: BaseFacts): readonl
   return [...testJobs, ...others].filter(({ steps }) => steps.length > 0);
 }
 
-/** Returns what the PC should remember of a job's time on the change. */
-export function learnDuration(job: Job, input: PlanInput): KnownJob | null {
+/**
+ * Returns what the PC should remember of a job's time on the change. One change may hang a quick job, so the job counts as
+ * too slow only if it is cut off on the base commit too, or in a second task. `taskId` is null for work on a pull request,
+ * whose change an earlier task may have tested.
+ */
+export function learnDuration(job: Job, input: PlanInput, taskId: string | null): KnownJob | null {
   const last = listEnded(input, job, 'check').at(-1);
   const result = last?.results[job.id];
   if (last === undefined || result === undefined || last.restMs === null) return null;
-  if (result.cause === null) return { durationMs: last.restMs, cutOffAtMs: undefined };
+  if (result.cause === null) return { durationMs: last.restMs, cutOffAtMs: undefined, cutOffInTask: undefined };
   const hasFinishedRetry = listEnded(input, job, 'retry').some(
     ({ results, restMs }) => restMs !== null && results[job.id]?.cause === null,
   );
@@ -63,5 +67,9 @@ export function learnDuration(job: Job, input: PlanInput): KnownJob | null {
   // The job must also run on the agent's repair.
   if (listCutOffFailures(job, input).some(({ stage }) => stage === 'confirmed')) return null;
   const hadWholeAllowance = last.run.restMs >= allowanceMsOf(input);
-  return hadWholeAllowance && !hangs(job, result, last.restMs, input) ? { cutOffAtMs: input.nowMs } : null;
+  if (!hadWholeAllowance || hangs(job, result, last.restMs, input)) return null;
+  if (input.start[job.id]?.steps.some(isTimeout)) return { cutOffAtMs: input.nowMs };
+  if (taskId === null) return null;
+  const firstTaskId = input.knownJobs[job.id]?.cutOffInTask ?? taskId;
+  return firstTaskId === taskId ? { cutOffInTask: taskId } : { cutOffAtMs: input.nowMs };
 }

@@ -68,6 +68,8 @@ export interface KnownJob {
   readonly durationMs?: number | undefined;
   /** When a whole allowance was last too short for those steps, unless they have finished since. */
   readonly cutOffAtMs?: number | undefined;
+  /** The first task in which that happened. */
+  readonly cutOffInTask?: string | undefined;
   readonly whyUnable?: CheckCause | undefined;
   /** Whether its last baseline run has passed. Absent if it needs one. */
   readonly isGreen?: boolean | undefined;

@@ -2,7 +2,7 @@
 import type { ProjectCommand, TestSuite } from '../../ecosystems/ecosystem.ts';
 import { make } from '../../ecosystems/languages/make.ts';
 import { isInFolder, type Tree } from '../../ecosystems/tree.ts';
-import type { Doubt } from '../pipeline.ts';
+import { type Doubt, isProse } from '../pipeline.ts';
 import { findDoubt } from './commands/linters.ts';
 import { isOneWholeRun } from './commands/whole-run.ts';
 import { findAffectedProjects, type Project, type SourceFile } from './projects.ts';
@@ -62,6 +62,27 @@ export async function findOwnCommands(
     .flatMap(({ ecosystem, suites }) => (ecosystem === make ? [] : suites))
     .filter((suite) => !testIds.has(commandIdOf(suite)));
   return { tests: withoutRepeats(tests), lints: withoutRepeats(lints), untouched, sources };
+}
+
+/**
+ * Returns the untouched tests whose sources import changed code. The change has not edited those sources, so the base
+ * commit's projects give the same answer for every pipeline of a verdict.
+ */
+export async function findImportingTests(
+  { untouched }: OwnCommands,
+  projects: { readonly before: readonly Project[]; readonly after: readonly Project[] },
+  changedPaths: readonly string[],
+): Promise<readonly Pick<OwnCommand, 'command' | 'project'>[]> {
+  const candidates = projects.after.flatMap((project) =>
+    project.suites.filter((suite) => untouched.includes(suite)).map((command) => ({ command, project })),
+  );
+  const codePaths = changedPaths.filter((path) => !isProse(path));
+  const found = [...Map.groupBy(candidates, ({ project }) => project.ecosystem)].map(async ([ecosystem, tests]) => {
+    const trees = projects.before.flatMap((one) => (one.ecosystem === ecosystem ? one.tree : []));
+    const folders = await ecosystem.findImportingFolders?.(trees, codePaths);
+    return tests.filter(({ command }) => folders?.has(command.folder));
+  });
+  return (await Promise.all(found)).flat();
 }
 
 /** Adds the commands that the change has removed, unless their whole folder is gone. They must not count as passed. */

@@ -21,7 +21,13 @@ import { markLintSteps } from './commands/linters.ts';
 import { withOwnSpellings } from './commands/spellings.ts';
 import { findForeignTests } from './foreign-tests.ts';
 import { findInstallOptions } from './install-options.ts';
-import { findOwnCommands, type OwnCommand, type OwnCommands, withRemovedCommands } from './own-commands.ts';
+import {
+  findImportingTests,
+  findOwnCommands,
+  type OwnCommand,
+  type OwnCommands,
+  withRemovedCommands,
+} from './own-commands.ts';
 import { markPackageBuilds } from './package-builds.ts';
 import { findProjects, findProjectsForFolder, type Project } from './projects.ts';
 import { listDependencyJobs } from './python/dependency-jobs.ts';
@@ -34,7 +40,7 @@ import {
   readFileStrategies,
   readStrategies,
   type Strategies,
-  toLintJob,
+  toExtraJob,
   toSubject,
 } from './strategies.ts';
 import { findTestStep, listTestSteps, toTestRuns } from './test-job.ts';
@@ -116,7 +122,19 @@ async function readWholePipeline(request: PipelineRequest): Promise<Pipeline> {
   const dependencyJobs = isDetected ? await listDependencyJobs(startedJobs, projects, start, tree) : [];
   const withDownloads = await addHookDownloads(withLinters, start);
   const marked = await markIndependentSteps(await markLintSteps(withDownloads, tree), tree);
-  const jobs = markPackageBuilds([...marked, ...dependencyJobs, ...lints.map(toLintJob)]);
+  const testsAll = strategies.suites.some(({ projectIds }) => projectIds === null);
+  const importing = testsAll
+    ? []
+    : await findImportingTests(own, { before, after: projects }, request.changedPaths ?? []);
+  const untouched = testsAll
+    ? []
+    : own.untouched.filter((suite) => importing.every(({ command }) => command !== suite));
+  const jobs = markPackageBuilds([
+    ...marked.map(markFileSteps),
+    ...dependencyJobs,
+    ...lints.map((lint) => toExtraJob(lint, 'check')),
+    ...importing.map((tests) => toExtraJob(tests, 'test')),
+  ]);
   const foreignTests = await findForeignTests(own.tests, projects, request.changedPaths ?? [], tree);
   const otherCheckouts = ciJobs
     .filter(({ steps }) => isConfined && steps.some(isChecking))
@@ -136,9 +154,7 @@ async function readWholePipeline(request: PipelineRequest): Promise<Pipeline> {
       foreignTests: foreignTests.get(suite.id),
     })),
     jobs,
-    untouched: strategies.suites.some(({ projectIds }) => projectIds === null)
-      ? []
-      : own.untouched.map(({ name, folder }) => ({ name, folder })),
+    untouched: untouched.map(({ name, folder }) => ({ name, folder })),
     sources: own.sources.map(({ path, testedBy }) => ({
       path,
       suiteIds: strategies.suites
@@ -149,6 +165,11 @@ async function readWholePipeline(request: PipelineRequest): Promise<Pipeline> {
     problem: settings.verify === null ? findFileProblem(ciJobs, own) : null,
   };
 }
+
+const markFileSteps = (job: Job): Job =>
+  job.id.startsWith(`${checksFile}:`)
+    ? { ...job, steps: job.steps.map((step) => ({ ...step, mustFinish: true })) }
+    : job;
 
 /** If CI tests without the files in Git LFS, the tests do not need them. */
 async function mayNeedLfs(tree: Tree, jobs: readonly RoledJob[]): Promise<boolean> {

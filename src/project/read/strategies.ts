@@ -91,8 +91,9 @@ const createJob = (id: string, name: string, steps: readonly Step[], projectIds:
   leftOut: [],
 });
 
-export function toLintJob(own: Pick<OwnCommand, 'command' | 'project'>): Job {
-  const step = toCommandStep(own, 'check');
+/** No suite has such a job, so it can fail a change, but not verify it. */
+export function toExtraJob(own: Pick<OwnCommand, 'command' | 'project'>, role: 'check' | 'test'): Job {
+  const step = toCommandStep(own, role);
   return createJob(step.id, formatWithFolder(step.name, step.folder), [step], own.project ? [own.project.id] : []);
 }
 

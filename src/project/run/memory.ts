@@ -19,6 +19,7 @@ const entrySchema = z.object({
   key: z.string(),
   durationMs: z.number().optional(),
   cutOffAtMs: z.number().optional(),
+  cutOffInTask: z.string().optional(),
   whyUnable: z
     .object({
       code: z.enum(CheckReasons),

@@ -250,7 +250,8 @@ export class StartingCommit {
     for (const step of listTestSteps(result))
       baseRuns[step.id] = { ...ending, hasPassed: isSuccess(step), durationMs: run.durationsMs[step.id] };
     const isWhole = part.steps.length === job.steps.length && result.cause === null;
-    const whyUnable = (isWhole && findWhyUnable(result, target.tree.paths)) || undefined;
+    const maySkip = isWhole && !job.steps.some(({ mustFinish }) => mustFinish);
+    const whyUnable = (maySkip && findWhyUnable(result, target.tree.paths)) || undefined;
     const untried = (this.recall(job).redStepIds ?? []).filter((id) => result.steps.every((step) => step.id !== id));
     const redStepIds = [...untried, ...result.steps.filter(hasFoundErrors).map(({ id }) => id)];
     this.remember(job, { baseRuns, whyUnable, redStepIds });

@@ -45,6 +45,8 @@ import { withWaitNotice } from './wait-notice.ts';
 const hasTestFiles = memoize((paths: readonly string[]) => paths.some(mayHoldTests));
 
 export interface VerifyRequest extends Pick<PlanInput, 'mustPass'> {
+  /** Null for work on a pull request. */
+  readonly taskId: string | null;
   readonly checkouts: Checkouts;
   readonly change: Target;
   /** The base commit, with its pipeline for the same paths. */
@@ -142,7 +144,7 @@ class Verification {
     const conclusion = conclude(input);
     const treeHash = change.tree.hash();
     for (const job of input.pipeline.jobs) {
-      const [news, result] = [learnDuration(job, input), collectResult(job, input)];
+      const [news, result] = [learnDuration(job, input, this.#request.taskId), collectResult(job, input)];
       if (news !== null) start.remember(job, news);
       if (result && hasPassedChecks(conclusion.verdict)) start.rememberCounts(job, result, treeHash);
     }

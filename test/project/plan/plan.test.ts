@@ -15,9 +15,11 @@ describe.each(listCases<PlanCase>(import.meta.dirname))('$name', ({ name, input:
       const steps = listSteps(results).map((step) => (step.type === 'failed' ? `${step.name} (fails)` : step.name));
       return `${run.type.padEnd(10)}${steps.join(', ')}`;
     });
-    const cutOff = input.pipeline.jobs
-      .filter((job) => learnDuration(job, input)?.cutOffAtMs !== undefined)
-      .map((job) => `remembered as cut off: ${job.name}`);
+    const cutOff = input.pipeline.jobs.flatMap((job) => {
+      const { cutOffAtMs, cutOffInTask } = learnDuration(job, input, 'this') ?? {};
+      if (cutOffAtMs !== undefined) return `remembered as too slow: ${job.name}`;
+      return cutOffInTask === undefined ? [] : `remembered as cut off: ${job.name}`;
+    });
     const lines = [
       ...runs,
       '',

@@ -2,6 +2,7 @@
 import { mayHoldTests } from '../../../src/ecosystems/table.ts';
 import {
   formatWithFolder,
+  hasOwnTime,
   type Job,
   jobsOf,
   stepIdsOf,
@@ -120,7 +121,7 @@ function answer(run: Run, { basePipeline, narrowableIds }: PlanInput, planCase: 
   const haveFailed =
     run.type in byType && toResult(part).steps.some(({ id, type }) => type === 'failed' && testIds.includes(id));
   const rest = haveFailed || run.restMs === 0 ? [] : part.steps.slice(tests.length);
-  const isCutOff = sumMs(rest) > run.restMs;
+  const isCutOff = sumMs(rest.filter((step) => !hasOwnTime(step))) > run.restMs;
   // A step that fails has printed its failure before it is cut off.
   const toTimeout = (ending: Ending | undefined) => ({
     exit: null,

@@ -116,6 +116,7 @@ export function useRepository({ hasGit = false } = {}) {
       const [before, change] = [await toTarget('start', files), await toTarget('change', after)];
       const undo = ({ path, restoredText }: TestEdit) => [path, restoredText ?? files[path] ?? null];
       const verdict = await verifyChange({
+        taskId: 'first',
         checkouts,
         change,
         before,

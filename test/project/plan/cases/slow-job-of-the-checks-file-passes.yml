@@ -1,0 +1,10 @@
+files:
+  pytest.ini: ''
+  tests/test_a.py: ''
+  .peer/checks.yml: { jobs: { test: { steps: [run: pytest] }, whole: { steps: [run: pytest whole] } } }
+change: { a.py: '' }
+onStart:
+  pytest: 5 passed in 0.1s
+  pytest whole: 2 passed in 0.1s
+seconds:
+  pytest whole: 600

@@ -1,0 +1,9 @@
+# It does so on both commits, so the change may break the tests that have not run.
+files:
+  pytest.ini: ''
+  tests/test_a.py: ''
+  .peer/checks.yml: { jobs: { test: { steps: [run: pytest] }, whole: { steps: [run: pytest whole] } } }
+change: { a.py: '' }
+onStart:
+  pytest: 5 passed in 0.1s
+  pytest whole: { exit: null, output: '' }
