@@ -65,6 +65,15 @@ describe('a clone is kept', () => {
     expect(kept()).toHaveLength(1);
   });
 
+  test('if a cancel could save the files, but not the stash', async () => {
+    const { agents, reports, job, said } = start('echo b > a.txt; git stash -q; echo c > c.txt; echo up; sleep 600');
+    await said('up');
+    agents.stop(job.run, 'cancelled');
+    await reports.wait('stopped');
+    expect(pc.filesSaved(reports.lastCheckpoint as Checkpoint)).toEqual(['a.txt', 'c.txt']);
+    expect(kept()).toHaveLength(1);
+  });
+
   test('if a killed peer left it with unsaved work', async () => {
     await killed('echo b > b.txt');
     const { reports } = start('exit 1');
@@ -114,7 +123,7 @@ describe('a retry', () => {
 describe('a clone is removed', () => {
   test.each<[string, string, StopReason | null]>([
     ['that is unchanged', 'exit 1', null],
-    ['of a task that a person has cancelled', 'echo b > b.txt; echo up; exec sleep 600', 'cancelled'],
+    ['whose work was saved after a cancel', 'echo b > b.txt; echo up; exec sleep 600', 'cancelled'],
     ['whose work was saved when it was handed over', 'echo b > b.txt; echo up; exec sleep 600', 'draining'],
   ])('%s', async (_, command, reason) => {
     const { agents, reports, job, said } = start(command);

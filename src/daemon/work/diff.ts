@@ -20,7 +20,7 @@ import { locateHome } from '../../peer/home/home.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { isEnded } from '../../view/text/task-text.ts';
+import { failedSaveHint, isEnded } from '../../view/text/task-text.ts';
 import { lastChangeTimeOf } from '../../view/work.ts';
 import { findRemoteFor } from './repository.ts';
 import {
@@ -244,8 +244,15 @@ async function withWork<T>(
       }),
     repository,
   );
-  const note = !isEnded(task) ? '; the task has not ended' : work.branch === null ? '; not published' : '';
-  return { ...result, work, ageText: formatWorkAge(work) + note };
+  return { ...result, work, ageText: formatWorkAge(work) + describeUnfinished(task, work) };
+}
+
+function describeUnfinished(task: TaskJson, { branch, at }: DatedWork['work']): string {
+  if (!isEnded(task)) return '; the task has not ended';
+  if (branch !== null) return '';
+  const cancelledAt = task.state === 'cancelled' ? task.attempts.at(-1)?.endedAt : null;
+  const isFromBeforeCancel = cancelledAt != null && Date.parse(at) < Date.parse(cancelledAt);
+  return isFromBeforeCancel ? `, before the cancel. ${failedSaveHint(task.id)}` : '; not published';
 }
 
 /** Adds the base branch's news to the earlier version. A file with a conflict stays as it was, so its diff hides nothing. */

@@ -10,7 +10,7 @@ import { git } from '../git.ts';
 import { gitList } from '../git-queries.ts';
 import type { WorkspaceContext } from './workspace-context.ts';
 
-/** Smaller ignored files and folders stay, because they free little. */
+/** On a full disk, smaller ignored files and folders stay, because they free little. */
 const minFreedBytes = 10 * 1024 ** 2;
 const listTimeoutMs = 60_000;
 
@@ -43,10 +43,10 @@ export class DiskUsage {
   }
 
   /**
-   * Deletes the large files and folders of the clone that git ignores. A worktree is often in an ignored folder, and may
-   * hold work, so it loses only its own ignored files. The agent's processes must have ended.
+   * Deletes the files and folders of the clone that git ignores, from `minBytes` up. A worktree is often in an ignored
+   * folder, and may hold work, so it loses only its own ignored files. The agent's processes must have ended.
    */
-  async freeIgnoredFiles(): Promise<void> {
+  async freeIgnoredFiles(minBytes = minFreedBytes): Promise<void> {
     const clone = await realpath(this.#paths.clone);
     await makeReadableForGit([clone]);
     const worktrees = await listWorktreesIn(clone);
@@ -54,7 +54,7 @@ export class DiskUsage {
       for (const path of await this.#listIgnored(folder)) {
         const absolutePath = join(folder, path);
         if (worktrees.some((worktree) => `${worktree}${sep}`.startsWith(absolutePath))) continue;
-        if ((await sizeOnDisk([absolutePath])) >= minFreedBytes) await cleanUp(absolutePath);
+        if (minBytes === 0 || (await sizeOnDisk([absolutePath])) >= minBytes) await cleanUp(absolutePath);
       }
   }
 

@@ -147,11 +147,16 @@ export class Workspace {
   /**
    * Removes the folder and returns null. If the folder holds unsaved work and `shouldDiscardWork` is false, keeps the
    * folder under a new name and returns that path. With `inBackground`, returns before the files are deleted,
-   * and keeps the working copy for the next attempt.
+   * and keeps the working copy for the next attempt. With `withoutIgnoredFiles`, a kept folder loses what git ignores.
    */
-  async close(shouldDiscardWork: boolean, { inBackground = false } = {}): Promise<string | null> {
+  async close(
+    shouldDiscardWork: boolean,
+    { inBackground = false, withoutIgnoredFiles = false } = {},
+  ): Promise<string | null> {
     const { closeFolder, mirror, submodules } = this.atStart;
     const shouldRetain = !shouldDiscardWork && (await this.#hasUnsavedWork());
+    // The work must be kept even if git cannot list the ignored files.
+    if (shouldRetain && withoutIgnoredFiles) await this.diskUsage.freeIgnoredFiles(0).catch(() => {});
     return closeFolder(shouldRetain ? 'retain' : inBackground ? 'reuse' : 'remove').finally(() => {
       for (const { release } of [mirror, ...submodules.mirrors]) release();
     });

@@ -161,10 +161,15 @@ export function nextStepText(task: TaskJson, nameOf: PeerNameLookup): string | n
 }
 
 /** Says how to get a cancelled task's work, or returns null. After a new start, only the id still means that work. */
-export const stoppedWorkText = ({ id, stoppedWorkUntil }: TaskJson): string | null =>
-  stoppedWorkUntil === undefined
-    ? null
-    : `The work is saved until ${formatLocalTime(stoppedWorkUntil)}. To get it, run \`peer checkout ${shortTaskId(id)}\`.`;
+export function stoppedWorkText({ id, stoppedWorkUntil, retriedAs }: TaskJson, offersRetry = true): string | null {
+  if (stoppedWorkUntil === undefined) return null;
+  const text = `The work is saved until ${formatLocalTime(stoppedWorkUntil)}. To get it, run \`peer checkout ${shortTaskId(id)}\`.`;
+  return offersRetry && retriedAs === null ? `${text} To continue it, run \`peer retry ${shortTaskId(id)}\`.` : text;
+}
+
+/** Only the worker knows whether the save after a cancel has failed. */
+export const failedSaveHint = (id: TaskJson['id']): string =>
+  `If the last save has failed, \`peer logs ${shortTaskId(id)}\` shows why, and which folder has the files`;
 
 /** Says where a failed task's work is saved and how to use it. Returns null if no work is left. */
 export function savedWorkText(task: TaskJson, nameOf: PeerNameLookup): string | null {

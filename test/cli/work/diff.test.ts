@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { cancel } from '../../../src/protocol/state.ts';
+import { assign, cancel } from '../../../src/protocol/state.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import { makeView } from '../../peer/control/fake-service.ts';
 import { cleanEnv, type Env } from '../../support/cli.ts';
@@ -77,10 +77,24 @@ it('the id of a stopped task stands for its own work, also after a new start', a
 
 it('says that a task was stopped before it had saved anything', async () => {
   const view = makeView('Early');
-  desk.service.change({ ...view, state: cancel(view.state, 'enough', null, wallMs(1)) });
-  expect((await desk.peer(laptop, ['diff', view.task.id])).stderr).toContain(
-    'its PC has not saved the files since the cancel',
+  const working = assign(view.state, desk.service.self, wallMs(1));
+  desk.service.change({ ...view, state: cancel(working, 'enough', null, wallMs(2)) });
+  expect((await desk.peer(laptop, ['diff', view.task.id])).stderr).toMatch(
+    /its PC has not saved the files since the cancel.*`peer logs \w+` shows why, and which folder/,
   );
+});
+
+it('points to the log if the work of a cancelled task is from before the cancel', async () => {
+  write(laptop, { 'parser.ts': 'an hour of work\n' });
+  const id = await desk.saveAsAgent(laptop);
+  const [view = expect.unreachable()] = desk.service.tasks();
+  const diffAfterCancelAt = async (at: number): Promise<string> => {
+    desk.service.change({ ...view, state: cancel(view.state, 'enough', null, wallMs(at)) });
+    const { stdout, stderr } = await desk.peer(laptop, ['diff', id]);
+    return stdout + stderr;
+  };
+  expect(await diffAfterCancelAt(Date.now() + 60_000)).toMatch(/before the cancel.*`peer logs /);
+  expect(await diffAfterCancelAt(0)).not.toContain('peer logs');
 });
 
 it("prints no patch that contains one of the shell's secrets, and says why", async () => {

@@ -38,7 +38,7 @@ export async function listRetainedWorkspaces(workFolder: string): Promise<readon
   );
 }
 
-/** Removes the retained workspaces that have expired or whose task is obsolete (published or cancelled). */
+/** Removes the retained workspaces that have expired or whose task is obsolete (published, or a duplicate). */
 export async function pruneRetainedWorkspaces(
   workFolder: string,
   isObsolete: (task: TaskId) => boolean,

@@ -2,9 +2,11 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { secrets } from '../../../../src/base/secrets/secrets.ts';
+import { Limits } from '../../../../src/protocol/values/limits.ts';
 import { inNewSession } from '../../../support/system/new-session.ts';
 import { waitFor } from '../../../support/wait.ts';
 import { usePc, validMs, writes } from '../../pc.ts';
@@ -60,6 +62,50 @@ describe('stopping an attempt', () => {
     const late = new Reports();
     agents.start(job, late.take);
     await late.wait('refused');
+  });
+});
+
+describe('a cancel keeps the clone, without its ignored files, if the save', () => {
+  /** Returns the log of the cancelled attempt. */
+  async function expectKeptClone(command: string, beforeCancel = () => {}): Promise<string> {
+    const ignored = 'echo junk > .gitignore; mkdir junk; echo built > junk/output';
+    const { agents, reports, job, said, log } = pc.start(
+      `echo new > feature.txt; ${ignored}; ${command}; echo up; sleep 300`,
+    );
+    await said('up');
+    beforeCancel();
+    agents.stop(job.run, 'cancelled');
+    await reports.wait('stopped');
+    expect(reports.lastCheckpoint).toBeNull();
+    expect(pc.clones()).toEqual([expect.stringMatching(/^kept-/)]);
+    const folder = join(pc.home, 'work', pc.clones()[0] ?? '');
+    expect(readdirSync(join(folder, 'clone'))).toContain('feature.txt');
+    expect(readdirSync(join(folder, 'clone'))).not.toContain('junk');
+    expect(await log()).toContain(folder);
+    return log();
+  }
+
+  test('is too large', async () => {
+    const limit = vi.spyOn(Limits as { checkpoint: number }, 'checkpoint', 'get').mockReturnValue(1024 ** 2);
+    onTestFinished(() => limit.mockRestore());
+    const log = await expectKeptClone('head -c 2000000 /dev/urandom > weights.bin');
+    expect(log).toMatch(/no checkpoint: .*MiB/);
+  });
+
+  test('holds a secret', async () => {
+    secrets.register('a key', 'c4ncel'.repeat(5));
+    const log = await expectKeptClone('for i in 1 2 3 4 5; do printf c4ncel; done > key.txt');
+    expect(log).toMatch(/no checkpoint: .*a key/);
+  });
+
+  test('times out', async () => {
+    const log = await expectKeptClone('true', () => {
+      // The save sets the first time limit after the cancel.
+      const timedOut = AbortSignal.abort(new DOMException('The operation timed out', 'TimeoutError'));
+      const timeout = vi.spyOn(AbortSignal, 'timeout').mockReturnValueOnce(timedOut);
+      onTestFinished(() => timeout.mockRestore());
+    });
+    expect(log).toMatch(/no checkpoint: .*timed out/);
   });
 });
 
