@@ -10,21 +10,30 @@ import type { Catalogue, CatalogueEntry } from '../tasks/catalogue.ts';
 import { isStop } from '../tasks/rounds.ts';
 import { hasStoppedWork } from '../tasks/saved-work.ts';
 
-/** A PC that has slept may save or offer its work after another PC has got further. */
-function isFromLastAttempt({ attempts }: TaskState, checkpoint: Checkpoint, worker: PeerId | undefined): boolean {
-  const last = attempts.at(-1);
-  return last?.number === checkpoint.attempt && last.worker === worker;
+/** Returns the number of the attempt that has saved the work, or 0 if the task's history lacks that attempt. */
+const attemptOf = ({ attempts }: TaskState, { checkpoint, holders: [saver] }: SavedWork): number =>
+  attempts.find(({ number, worker }) => number === checkpoint.attempt && worker === saver)?.number ?? 0;
+
+/** A PC that has slept may offer its work after a later attempt has saved more, and with a later date. */
+function isNewest({ state, salvaged }: CatalogueEntry, offer: SalvagedWork): boolean {
+  const attempt = attemptOf(state, offer.saved);
+  if (attempt < (state.checkpoint?.attempt ?? 0)) return false;
+  if (salvaged === undefined) return true;
+  const knownAttempt = attemptOf(state, salvaged.saved);
+  if (attempt !== knownAttempt) return attempt > knownAttempt;
+  return attempt === 0 ? offer.saved.checkpoint.at > salvaged.saved.checkpoint.at : offer.asOf > salvaged.asOf;
 }
 
 /**
  * Tells all PCs of the checkpoint that a worker makes after a cancel (I13). The task has ended by then, so no leader
- * could commit that checkpoint. Each PC keeps it beside the task's state, like salvaged work.
+ * could commit that checkpoint. Each PC keeps it beside the task's state, like salvaged work. The same holds for a run
+ * that was displaced, or was ending for another reason, unless a later attempt has saved work too.
  */
 export class CancelledWork {
   readonly #config: CoreConfig;
   readonly #catalogue: Catalogue;
   readonly #membership: Membership;
-  /** The leader's order to stop may overtake the summary that says how the task has ended. */
+  /** The last checkpoint of this PC's closed runs. The cancel, or the news of it, may come after a run has closed. */
   readonly #awaitingEnd = new Map<TaskId, Checkpoint>();
 
   constructor(config: CoreConfig, catalogue: Catalogue, membership: Membership) {
@@ -33,9 +42,9 @@ export class CancelledWork {
     this.#membership = membership;
   }
 
-  onRunClosed({ task, isCancelled, checkpoint }: ClosedRun, step: Step): void {
+  onRunClosed({ task, checkpoint }: ClosedRun, step: Step): void {
     const entry = this.#catalogue.get(task.id);
-    if (entry === undefined || !isCancelled || checkpoint === null) return;
+    if (entry === undefined || checkpoint === null) return;
     this.#awaitingEnd.set(task.id, checkpoint);
     this.onStateChange(entry, step);
   }
@@ -45,29 +54,20 @@ export class CancelledWork {
     if (checkpoint === undefined || !isTerminal(state)) return;
     this.#awaitingEnd.delete(id);
     if (!isStop(terminalPhaseOf(state)) || state.checkpoint?.blob === checkpoint.blob) return;
-    if (!isFromLastAttempt(state, checkpoint, this.#config.self)) return;
     const holders = [...new Set([this.#config.self, ...this.#catalogue.electorate(id)])].slice(0, Limits.electors + 1);
     // The PC that has made the committed checkpoint may have a clock that is ahead.
     const asOf = wallMs(Math.max(step.wallMs, (state.checkpoint?.at ?? 0) + 1));
     const saved = { task: id, checkpoint, holders };
-    this.#catalogue.annotate(
-      id,
-      { salvaged: { replaces: state.checkpoint?.blob ?? null, saved, notes: [], asOf } },
-      step,
-    );
-    this.#tell(this.#membership.neighbours(), id, step);
+    this.accept({ replaces: state.checkpoint?.blob ?? null, saved, notes: [], asOf }, step);
+    if (this.#catalogue.get(id)?.salvaged?.saved.checkpoint.blob === checkpoint.blob)
+      this.#tell(this.#membership.neighbours(), id, step);
   }
 
-  /** Returns false unless the offer has the last work of a cancelled task. */
-  accept({ replaces, saved, notes, asOf }: SalvagedWork, step: Step): boolean {
-    const entry = this.#catalogue.get(saved.task);
+  /** Returns false unless the offer has work of a cancelled task. */
+  accept(offer: SalvagedWork, step: Step): boolean {
+    const entry = this.#catalogue.get(offer.saved.task);
     if (entry === undefined || !isStop(terminalPhaseOf(entry.state))) return false;
-    const isLast = ({ checkpoint, holders }: SavedWork): boolean =>
-      isFromLastAttempt(entry.state, checkpoint, holders[0]);
-    if (!isLast(saved)) return false;
-    // An earlier attempt's offer may have come before the cancel, and with a later date.
-    if (entry.salvaged === undefined || !isLast(entry.salvaged.saved) || asOf > entry.salvaged.asOf)
-      this.#catalogue.annotate(saved.task, { salvaged: { replaces, saved, notes, asOf } }, step);
+    if (isNewest(entry, offer)) this.#catalogue.annotate(entry.task.id, { salvaged: offer }, step);
     return true;
   }
 

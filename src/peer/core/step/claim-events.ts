@@ -27,7 +27,6 @@ export type ClaimEvent =
 export interface ClosedRun extends RunCost {
   /** Whether it was stopped in favour of another side, and has reported no outcome. */
   readonly isDisplaced: boolean;
-  readonly isCancelled: boolean;
   readonly checkpoint: Checkpoint | null;
   readonly resumedWork: SavedWork | null;
   readonly notes: readonly Note[];

@@ -452,11 +452,7 @@ export class Worker implements RunQueries {
     if (hasAgent(lastPhase)) step.emit({ type: 'attempt-ended', task: task.id, attempt, how: stopReason ?? 'stopped' });
     const isDisplaced = stopReason === 'displaced' && lastPhase.name !== 'reporting';
     const checkpoint = run.replicator.latestCheckpoint;
-    const isCancelled = stopReason === 'cancelled';
-    this.#onRunClosed(
-      { task, attempt, agent, costUsd, isDisplaced, isCancelled, checkpoint, resumedWork, notes },
-      step,
-    );
+    this.#onRunClosed({ task, attempt, agent, costUsd, isDisplaced, checkpoint, resumedWork, notes }, step);
     this.#runs.delete(run.id);
     step.emit({ type: 'task', task: run.task.id });
   }
