@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findLongLivedCause } from '../../../src/forge/pulls/long-lived.ts';
+import { deleteMergedBranch, findLongLivedCause } from '../../../src/forge/pulls/long-lived.ts';
 import { toMergeRefusal } from '../../../src/forge/pulls/merge-refusal.ts';
 import { git } from '../../support/git/repository.ts';
 import { branch, Setup } from './setup.ts';
@@ -55,4 +55,21 @@ test.each([
     state === 'merged' || { kind: 'fixable', reason: expect.stringMatching(/would delete .* protect/) },
   );
   expect(setup.github.pulls()).toMatchObject([{ state }]);
+});
+
+test.each([
+  ['is deleted', false],
+  ['stays if somebody has pushed to it since the merge', true],
+])('the branch of a merged pull request %s', async (_, isPushedLater) => {
+  await using setup = await Setup.start();
+  await setup.forge().openPullRequest(await setup.pushed(setup.publisher.commit()));
+  const [pull = expect.unreachable()] = await setup.repository().reviews.listOpenPulls();
+  setup.github.mergePull(pull.number);
+  if (isPushedLater) {
+    const identity = ['-c', 'user.name=Ann', '-c', 'user.email=ann@example.com'];
+    const later = git(setup.bare, ...identity, 'commit-tree', '-p', branch, '-m', 'More', `${branch}^{tree}`);
+    git(setup.bare, 'update-ref', `refs/heads/${branch}`, later.trim());
+  }
+  await deleteMergedBranch(setup.repository(), pull, undefined);
+  expect((await setup.repository().host.findBranch(branch)) !== null).toBe(isPushedLater);
 });
