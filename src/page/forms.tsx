@@ -10,29 +10,38 @@ import { findAskingTask, type Work } from '../view/work.ts';
 import { call } from './api.ts';
 import { Line } from './text.tsx';
 
-/** Runs one action at a time, and shows the sentence that it returns or throws. */
+/** The second half of a double tap comes within this time. `ignore-taps` in page.css lasts as long. */
+const doubleTapMs = 1_000;
+
+/**
+ * Runs one action at a time, and shows the sentence that it returns or throws. The same button may do something else
+ * after a refusal, such as answering a new question, so the buttons stay busy until the sentence can have been seen.
+ */
 export function useAction() {
   const [state, setState] = useState({ text: '', tone: '', isBusy: false });
   const run = (action: () => Promise<string>) => async (event: Event) => {
     event.preventDefault();
     if (state.isBusy) return;
     setState({ text: 'Sending…', tone: 'quiet', isBusy: true });
-    await action().then(
-      (text) => setState({ text, tone: 'quiet', isBusy: false }),
-      (error) => setState({ text: messageOf(error), tone: 'act', isBusy: false }),
+    const result = await action().then(
+      (text) => ({ text, tone: 'quiet' }),
+      (error) => ({ text: messageOf(error), tone: 'act' }),
     );
+    const isBusy = result.text !== '';
+    setState({ ...result, isBusy });
+    if (isBusy) setTimeout(() => setState({ ...result, isBusy: false }), doubleTapMs);
   };
   const element = useRef<HTMLParagraphElement>(null);
   // On a phone, the end of a form may be out of sight.
   useEffect(() => {
     if (state.tone === 'act') element.current?.scrollIntoView({ block: 'nearest' });
-  }, [state]);
+  }, [state.text, state.tone]);
   const outcome = (
     <p ref={element} role="status" class={`outcome ${state.tone}`}>
       <Line text={state.text} />
     </p>
   );
-  return { run, outcome };
+  return { run, outcome, isBusy: state.isBusy };
 }
 
 /** What a person has typed. It outlives a visit to another task, and a reload. */
@@ -86,6 +95,8 @@ function follow(reply: SubmitReplyJson, from: string): string {
 
 const awaitsApproval = ({ status, plan }: TaskJson): boolean => status === 'needs-answer' && plan !== undefined;
 
+const canRetry = ({ status, pruned }: TaskJson): boolean => (status === 'failed' || status === 'cancelled') && !pruned;
+
 function replyWords(task: TaskJson): readonly [label: string, button: string] | null {
   if (task.parts?.state === 'stopped') return ['Message for the agents of all parts (optional)', 'Resume parts'];
   if (isInParts(task)) return task.parts?.state === 'running' ? ['Message for the agents of all parts', 'Send'] : null;
@@ -93,15 +104,15 @@ function replyWords(task: TaskJson): readonly [label: string, button: string] | 
   if (task.status === 'needs-answer') return ['Your answer', 'Send answer'];
   if (task.status === 'in-review') return ['Request more changes on this branch', 'Send request'];
   if (needsPermission(task)) return ['Or ask the agent for a change', 'Send request'];
-  if (task.status === 'failed' && !task.pruned) return ['Advice for the agent (optional)', 'Retry'];
+  if (canRetry(task)) return ['Advice for the agent (optional)', 'Retry'];
   return isEnded(task) ? null : ['A note for the agent', 'Send note'];
 }
 
 export function TaskActions({ task, work }: { task: TaskJson; work: Work }) {
   const { id, status } = task;
   const hasParts = task.parts?.state === 'running';
-  const needsNoText = (status === 'failed' && !needsPermission(task)) || task.parts?.state === 'stopped';
-  const { run, outcome } = useAction();
+  const needsNoText = (canRetry(task) && !needsPermission(task)) || task.parts?.state === 'stopped';
+  const { run, outcome, isBusy } = useAction();
   const draft = useDraft(work.id);
   // A text is for the question that was shown when the person began to type. The agent may have asked anew since.
   const shownQuestion = findAskingTask(work) ?? '';
@@ -131,7 +142,7 @@ export function TaskActions({ task, work }: { task: TaskJson; work: Work }) {
       !confirm(
         hasParts
           ? 'Stop all parts? A new start will not continue their unpublished work.'
-          : 'Cancel this task? A new start will not continue its work.',
+          : 'Cancel this task? You can continue its saved work later, with Retry.',
       )
     )
       return '';
@@ -149,7 +160,7 @@ export function TaskActions({ task, work }: { task: TaskJson; work: Work }) {
   return (
     <form onSubmit={goOn(needsNoText ? { ...remark } : { answer: draft.text })}>
       {awaitsApproval(task) && (
-        <button type="button" class="primary" onClick={goOn({ ...remark, approve: true })}>
+        <button type="button" class="primary" aria-disabled={isBusy} onClick={goOn({ ...remark, approve: true })}>
           Approve plan{remark && ' with my text'}
         </button>
       )}
@@ -163,17 +174,23 @@ export function TaskActions({ task, work }: { task: TaskJson; work: Work }) {
       )}
       <div class="row">
         {label && (
-          <button type="submit" class={isMainAction ? 'primary' : ''}>
+          <button type="submit" class={isMainAction ? 'primary' : ''} aria-disabled={isBusy}>
             {button}
           </button>
         )}
         {(status === 'failed' || status === 'needs-answer' || !isEnded(task)) && (
-          <button key={isEnded(task)} type="button" class="plain" onClick={isEnded(task) ? dismiss : cancel}>
+          <button
+            key={isEnded(task)}
+            type="button"
+            class="plain"
+            aria-disabled={isBusy}
+            onClick={isEnded(task) ? dismiss : cancel}
+          >
             {isEnded(task) ? 'Dismiss' : 'Cancel task'}
           </button>
         )}
         {hasParts && (
-          <button type="button" class="plain" onClick={cancel}>
+          <button type="button" class="plain" aria-disabled={isBusy} onClick={cancel}>
             Stop all parts
           </button>
         )}
@@ -187,12 +204,15 @@ function describeRestart(task: TaskJson | undefined): string {
   const pull = task?.status === 'in-review' && parsePullKey(task.key) === null && task.result?.pullRequest;
   if (pull)
     return `This issue has the open pull request #${pull.number}. Starting again opens a second one. To change #${pull.number} instead, send a request in the earlier task.`;
-  const savedWork = task?.stoppedWorkUntil === undefined ? '' : ', which does not continue the saved work';
+  const savedWork =
+    task?.stoppedWorkUntil === undefined
+      ? ''
+      : ' from scratch. To continue the saved work, use Retry in the earlier task';
   return `The task for this issue has already ended${task ? ` (${statusWord(task)})` : ''}. You can start a new one${savedWork}.`;
 }
 
 export function NewTask({ status: { tasks, watches } }: { status: StatusJson }) {
-  const { run, outcome } = useAction();
+  const { run, outcome, isBusy } = useAction();
   const repo = useDraft('repo', watches.length === 1 ? watches[0]?.repository : '');
   const [prompt, issue, plan] = [useDraft('prompt'), useDraft('issue'), useDraft('plan')];
   const [ended, setEnded] = useState({ form: '', task: '' });
@@ -238,7 +258,7 @@ export function NewTask({ status: { tasks, watches } }: { status: StatusJson }) 
         <input type="checkbox" checked={plan.text !== ''} onChange={() => plan.set(plan.text === '' ? 'yes' : '')} />
         Plan first: change nothing until I approve
       </label>
-      <button type="submit" class="primary">
+      <button type="submit" class="primary" aria-disabled={isBusy}>
         {again ? 'Start again' : 'Start task'}
       </button>
       {outcome}

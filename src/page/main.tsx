@@ -119,7 +119,7 @@ function App() {
 
 /** It takes a click, so that the preview of a link in a chat does not use up the code. */
 function SignIn({ code }: { code: string }) {
-  const { run, outcome } = useAction();
+  const { run, outcome, isBusy } = useAction();
   const submit = run(async () => {
     await signIn(code);
     location.replace('/');
@@ -128,7 +128,7 @@ function SignIn({ code }: { code: string }) {
   return (
     <main class="gate">
       <h1>issue-mesh</h1>
-      <button type="button" class="primary" onClick={submit}>
+      <button type="button" class="primary" aria-disabled={isBusy} onClick={submit}>
         Sign in on this device
       </button>
       {outcome}

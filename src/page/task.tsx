@@ -44,7 +44,7 @@ export function WorkPage({ work, parent, nameOf, isConnected }: WorkPageProps) {
   const { origin, current, steps, status, published, pull } = work;
   const isAsking = status === 'needs-answer';
   const report = Map.groupBy(reportOn({ work }, nameOf, nowMs()), ({ topic }) => topic);
-  const stoppedWork = stoppedWorkText(current);
+  const stoppedWork = stoppedWorkText(current, !canAct());
   // A plan saves its conversation, but changes no file.
   const changed = (stoppedWork ?? commitOf(current)) && current.plan === undefined ? current : published;
   const hasDiff = changed && (status === 'cancelled' ? stoppedWork : commitOf(changed));

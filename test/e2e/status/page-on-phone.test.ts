@@ -279,7 +279,7 @@ describe.skipIf(program === null)('the page on a phone, in Chromium if it is on 
     expect(await page.getByText('Cents are right.').count()).toBe(1);
   });
 
-  it('shows the saved work of a cancelled task', async () => {
+  it('shows the saved work of a cancelled task, and continues it with Retry', async () => {
     const [page, id] = await Promise.all([openPage(), submit('Work long')]);
     await show(page, `/tasks/${id}`);
     await page.getByRole('region', { name: 'Log' }).getByText('Half done').waitFor();
@@ -287,6 +287,52 @@ describe.skipIf(program === null)('the page on a phone, in Chromium if it is on 
     await page.getByText(/The work is saved until.*peer checkout/).waitFor();
     await page.getByText('Unpublished work').click();
     await page.getByText('+HALF').waitFor();
+    await tap(page, 'Retry');
+    await page
+      .getByRole('region', { name: 'Log' })
+      .getByText(`at task ${id.slice(0, 8)} has saved`)
+      .waitFor();
+    await peer.cancel((await peer.json<TaskJson>(['task', id])).retriedAs ?? expect.unreachable());
+  });
+
+  const refusal = { json: { type: 'refused', reason: 'Not so.' } };
+  const conflict = { status: 409, json: { error: { message: 'Not so.' } } };
+  it.each([
+    ['Send answer', asks, refusal],
+    ['Approve plan', { ...asks, plan: 'Greet.' }, refusal],
+    ['Retry', { state: 'failed' }, refusal],
+    ['Dismiss', { state: 'failed' }, conflict],
+    ['Cancel task', {}, conflict],
+    ['Start task', null, { json: { type: 'existing', task: 'a'.repeat(64), ended: true } }],
+  ] as const)('ignores the second half of a double tap on a refused "%s"', async (name, fields, reply) => {
+    const page = await openTask([step('Greet', 1, fields ?? {})]);
+    page.on('dialog', (dialog) => void dialog.accept());
+    let requestCount = 0;
+    await page.route(/\/(?:retry|dismiss|cancel|tasks)\?/, (route) => {
+      requestCount += 1;
+      return route.fulfill(reply);
+    });
+    if (fields === null) {
+      await show(page, '/new');
+      await page.getByLabel('Repository').fill('acme/shop');
+      await page.getByLabel('Or the number of an issue').fill('7');
+    } else await page.locator('main textarea').fill('Yes');
+    const button = (await page.getByRole('button', { name, exact: true }).elementHandle()) ?? expect.unreachable();
+    // The second tap comes with the refusal, however slow this machine is.
+    const textAfterSecondTap = await button.evaluate(async (element) => {
+      const outcome = element.closest('form')?.querySelector('.outcome');
+      const tick = () => new Promise((resolve) => setTimeout(resolve));
+      element.click();
+      while (!/Not so|already ended/.test(outcome?.textContent ?? '')) await tick();
+      element.click();
+      await Promise.resolve();
+      return outcome?.textContent;
+    });
+    expect(textAfterSecondTap).toMatch(/Not so|already ended/);
+    await button.waitForElementState('enabled');
+    expect(requestCount).toBe(1);
+    await button.click();
+    await expect.poll(() => requestCount).toBe(2);
   });
 
   it('says who pays on each PC', async () => {
