@@ -30,7 +30,9 @@ export function addCancelCommand(program: Command, context: Context): void {
       'after',
       `
 The agent stops at once, and its PC then saves the files. That work stays for 14
-days, for \`peer diff\` and \`peer checkout\`. A new start does not continue it.
+days, for \`peer diff\`, \`peer checkout\` and \`peer retry\`. A comment, a label
+or \`peer submit --again\` starts from scratch. If the files cannot be saved, the
+PC keeps the clone, and \`peer logs\` shows its folder.
 An open pull request stays.
 A task whose result is already being published cannot be cancelled.
 
@@ -132,7 +134,7 @@ async function cancel(context: Context, connection: MeshConnection, id: string, 
 
 /** The worker saves the files after the cancel, so there may be no checkpoint yet. */
 function describeCancelledWork(task: TaskJson): string | null {
-  const hint = `If the agent has changed files, \`peer checkout ${shortTaskId(task.id)}\` gets them.`;
+  const hint = `If the agent has changed files, \`peer checkout ${shortTaskId(task.id)}\` gets them, and \`peer retry ${shortTaskId(task.id)}\` continues the work.`;
   return stoppedWorkText(task) ?? (task.attempts.length > 0 ? hint : null);
 }
 

@@ -36,7 +36,7 @@ interface Flags {
 export function addRetryCommand(program: Command, context: Context): void {
   program
     .command('retry')
-    .description('continue a failed task, or repeat a finished one')
+    .description('continue a failed or cancelled task, or repeat a finished one')
     .argument('<id>', taskArgumentHelp, parseTaskReference)
     .argument('[words...]', 'a hint for the agent, or - for standard input')
     .option(...repoOption)
@@ -50,8 +50,8 @@ export function addRetryCommand(program: Command, context: Context): void {
     .addHelpText(
       'after',
       `
-A task that failed continues from its saved work. If only publishing failed, no
-agent runs again. A cancelled task starts from scratch. Work on a draft
+A task that failed or was cancelled continues from its saved work. If only
+publishing failed, no agent runs again. Work on a draft
 continues in the same pull request. A draft that waits for another PC is only
 tested, on that PC. Other finished work is repeated on a new branch. To add to
 the existing branch instead, use \`peer answer\`. If the pull request is still

@@ -4,6 +4,7 @@ import { openForge } from '../../forge/open.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import { foundTaskJson, tasksJson } from '../../peer/control/json.ts';
 import type { ReplyService } from '../../peer/control/tasks/handlers.ts';
+import { awaitLastSave } from '../../peer/control/tasks/last-save.ts';
 import { requireWithinReach } from '../../peer/control/tasks/remote-work.ts';
 import type { Log } from '../../peer/driver.ts';
 import type { PeerService } from '../../peer/service.ts';
@@ -82,10 +83,13 @@ export function createReplyService(
         decision.type === 'next-round'
           ? findRepeatWarning(decision.task.task.id)
           : isBareRetry && explainRetry(decision.continues, service);
+      const continuesWork = decision.type === 'next-round' && decision.task.state.phase.name !== 'done';
+      const saveNotices = continuesWork ? await awaitLastSave(service, decision.task.task.body.key) : [];
       const outcome = await replies.carryOut(decision, reply);
       if (outcome.type === 'sent') {
         const { result, notices } = outcome;
-        return { reply: result, notices: result.type === 'submitted' && warning ? [...notices, warning] : notices };
+        if (result.type !== 'submitted') return { reply: result, notices };
+        return { reply: result, notices: [...notices, ...saveNotices, ...(warning ? [warning] : [])] };
       }
       if (outcome.type !== 'refusal') throw new ControlError('not-found', 'the task is not known here');
       const [code, reason] = [errorCodes[outcome.refusal.type], formatReplyRefusal(outcome.refusal)];

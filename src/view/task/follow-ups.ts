@@ -69,19 +69,19 @@ export const recheckHint = 'For a recheck without an agent, comment `/peer retry
 
 /**
  * Returns a warning if repeating the task opens another pull request or leaves saved work aside, or null. A follow-up
- * stays on its pull request, and so does the retry of a draft. `--again` repeats a draft too.
+ * stays on its pull request, and so does the retry of a draft. With `--again`, `isFromScratch` is true.
  */
-export function warnAboutRepeating(task: TaskJson, repeatsDraft = false): string | null {
+export function warnAboutRepeating(task: TaskJson, isFromScratch = false): string | null {
   const { id, key, result, status } = task;
-  if (task.stoppedWorkUntil !== undefined)
-    return `the agent does not continue the work that was saved before the stop. To get that work, run \`peer checkout ${shortTaskId(id)}\`.`;
+  if (isFromScratch && task.stoppedWorkUntil !== undefined)
+    return `--again starts from scratch. Only \`peer retry\` continues the saved work of a cancelled task. To get that work, run \`peer checkout ${shortTaskId(id)}\`.`;
   if (result === null) return null;
   const pull = result.pullRequest;
   if (status === 'merged')
     return `${pull === null ? 'its branch' : `pull request #${pull.number}`} was merged before, so this is new work`;
   const awaitsAuthor = pull?.mergeReason === 'awaits-author' || pull?.mergeReason === 'approved-awaits-author';
   const isDraft = result.verified === false || awaitsAuthor;
-  const staysOnBranch = parsePullKey(key) !== null || (isDraft && !repeatsDraft);
+  const staysOnBranch = parsePullKey(key) !== null || (isDraft && !isFromScratch);
   if (pull === null || status !== 'in-review' || staysOnBranch) return null;
   const alternative = `\`peer answer ${shortTaskId(id)} TEXT\` continues it instead`;
   return `pull request #${pull.number} stays as it is, and this work opens another one, without its follow-ups: ${alternative}. ${recheckHint}`;

@@ -12,6 +12,6 @@ export function formatStop({ source, by }: Command, effect: string, savedWorkOf:
   const saved =
     savedWorkOf === undefined
       ? ''
-      : ` The next agent does not get the unpublished changes. To get them yourself, run \`peer checkout ${shortTaskId(savedWorkOf)}\` on a PC of the mesh within 14 days.`;
+      : ` That agent does not get the unpublished changes. To continue them instead, run \`peer retry ${shortTaskId(savedWorkOf)}\` on a PC of the mesh within 14 days. To get them yourself, run \`peer checkout ${shortTaskId(savedWorkOf)}\`.`;
   return `**issue-mesh** stopped ${effect}, because ${who} ${cause}. To start an agent again, ${reopen}comment \`/peer\`.${saved}`;
 }

@@ -5,7 +5,7 @@ import { bodyOf, isPost, joinPassages, PassageIds, passagesOf } from '../../prot
 import { replyOfNote, toReply, withAnswer, withReply } from '../../protocol/conversation/replies.ts';
 import { toForgeNews } from '../../protocol/conversation/untrusted.ts';
 import { plainApproval, toOrder } from '../../protocol/parts/orders.ts';
-import { notesWithText } from '../../protocol/state.ts';
+import { notesWithText, type TaskState } from '../../protocol/state.ts';
 import { endOf, interruptionOf, isResumable, questionOf } from '../../protocol/stored/ends.ts';
 import { withConversation } from '../../protocol/stored/requires.ts';
 import { findPlan, findSummary } from '../../protocol/stored/texts.ts';
@@ -21,6 +21,9 @@ import type { KnownTask } from '../tasks/known-task.ts';
 import type { NextRound } from './decide.ts';
 import type { PersonReply } from './reply.ts';
 
+/** A comment starts a cancelled task from scratch, so only a terminal or the web page gets here with one. */
+const continuesWork = (state: TaskState): boolean => isResumable(state) || endOf(state)?.type === 'cancel';
+
 /** `current` is the request of the ended task, with its conversation as it is now. */
 export function draftNextRound(round: NextRound, current: Draft, reply: PersonReply): Draft {
   const { task: last, question, approval, editedPlan } = round;
@@ -34,7 +37,7 @@ export function draftNextRound(round: NextRound, current: Draft, reply: PersonRe
     // Unless the person approves the plan, the round only presents a new one.
     return approval === 'plan' ? { ...next, source: withPlan(next.source, 'approved') } : next;
   }
-  if (end?.isResumable || (end?.type === 'result' && end.result.nothingToDo))
+  if (continuesWork(last.state) || (end?.type === 'result' && end.result.nothingToDo))
     return words === null
       ? withoutAnswer(request, last)
       : withWords(request, words, { question, message: findSummary(last) });
@@ -60,7 +63,7 @@ function withOutcome(draft: Draft, { state }: KnownTask, { trigger }: PersonRepl
     { ...draft, source: trigger && source.type === 'issue' ? { ...source, trigger } : source },
     { lastFailure: interruptionOf(state) },
   );
-  for (const note of isResumable(state) ? notesWithText(state) : []) {
+  for (const note of continuesWork(state) ? notesWithText(state) : []) {
     const isPassage = source.type !== 'prompt' && note.about !== undefined;
     const answer = note.by === null ? note.text : `${note.by}: ${note.text}`;
     request = withAnswer(isPassage ? request : withReply(request, replyOfNote(note)), { question: '', answer });

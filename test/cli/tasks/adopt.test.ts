@@ -77,7 +77,9 @@ describe('peer cancel', () => {
     expect(await world.run(['cancel', short])).toBe(0);
     expect(await world.run(['cancel', short, '--json'])).toBe(0);
     const [text, json = ''] = world.stdout;
-    expect(text).toBe(`cancelled ${named}\nIf the agent has changed files, \`peer checkout ${short}\` gets them.`);
+    expect(text).toBe(
+      `cancelled ${named}\nIf the agent has changed files, \`peer checkout ${short}\` gets them, and \`peer retry ${short}\` continues the work.`,
+    );
     expect(JSON.parse(json)).toEqual({ id, title: 'Fix the greeting', result: 'cancelled' });
   });
 

@@ -2,6 +2,7 @@
 
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { outcomesOf } from '../../support/mesh.ts';
 import { waitFor } from '../../support/wait.ts';
@@ -51,5 +52,18 @@ it('a worker that is stopped hands its work over as it is', async () => {
   const done = await scene.done(witness.name, id);
   expect(outcomesOf(done)).toEqual(['drained', 'done']);
   expect(done.worker).not.toBe(worker);
+  expect(scene.filesAt(done.result?.commit ?? '')).toEqual(['greeting.txt', 'half.txt', 'rest.txt']);
+});
+
+it('a retry on another PC, one second after a cancel, gets the last edit', async () => {
+  await using scene = await Scene.start(generalists.slice(0, 2), command);
+  const id = await scene.submit('alpha');
+  const { worker } = await scene.task('alpha', id, 'a worker', (task) => task.worker !== null);
+  const other = scene.mesh.peers.find((peer) => peer.id !== worker) ?? expect.unreachable();
+  await waitFor('half of it', async () => (await other.cli(['logs', id])).stdout.includes('it is half done'));
+  await other.cancel(id);
+  await sleep(1_000);
+  const retry = await other.json<{ id: string }>(['retry', id]);
+  const done = await scene.done(other.name, retry.id);
   expect(scene.filesAt(done.result?.commit ?? '')).toEqual(['greeting.txt', 'half.txt', 'rest.txt']);
 });

@@ -1,5 +1,7 @@
 import type { Command } from '../../../src/peer/core/step/io.ts';
+import { isStop } from '../../../src/peer/core/tasks/rounds.ts';
 import type { Job } from '../../../src/protocol/agent.ts';
+import { terminalPhaseOf } from '../../../src/protocol/state.ts';
 import { reasonFor } from '../../../src/protocol/stored/ends.ts';
 import type { Draft } from '../../../src/protocol/task/draft.ts';
 import type { Repository } from '../../../src/protocol/task/repository.ts';
@@ -124,12 +126,12 @@ export class People implements Observer {
       this.#onWork(observation.job);
       this.#mayWithdraw(observation.job);
     }
-    if (observation.type !== 'told-end' || observation.state.phase.name !== 'failed') return;
+    if (observation.type !== 'told-end' || this.#failed.has(observation.task)) return;
     const { task, state } = observation;
-    if (this.#failed.has(task)) return;
+    if (state.phase.name !== 'failed' && !isStop(terminalPhaseOf(state))) return;
     this.#failed.add(task);
-    if (state.phase.question === undefined) this.#onFailed(task);
-    else this.#onQuestion(task);
+    if (state.phase.name === 'failed' && state.phase.question !== undefined) this.#onQuestion(task);
+    else this.#onFailed(task);
   }
 
   /** Some people say more about a task when they see that an agent works on it. */
@@ -154,7 +156,7 @@ export class People implements Observer {
     this.#at(this.#world.nowMs + random.magnitude(...noteMs), (name) => this.#world.command(name, command));
   }
 
-  /** Some people fix the cause and retry the task. */
+  /** Some people fix the cause of a failure, or regret a cancel, and retry the task. */
   #onFailed(task: TaskId): void {
     const random = this.#random.fork(`retry ${task}`);
     const atMs = this.#world.nowMs + random.magnitude(...thinkMs);

@@ -132,8 +132,9 @@ test('`peer retry` says what it does, and names the recheck', () => {
 
 test('a new start after a stop says that it leaves the saved work aside', () => {
   const stopped = step('Stopped', 1, { state: 'cancelled', result: null });
-  expect(warnAboutRepeating(stopped)).toBeNull();
-  expect(warnAboutRepeating({ ...stopped, stoppedWorkUntil: at(2) })).toMatch(/does not continue.*`peer checkout /);
+  const saved = { ...stopped, stoppedWorkUntil: at(2) };
+  expect([warnAboutRepeating(stopped, true), warnAboutRepeating(saved)]).toEqual([null, null]);
+  expect(warnAboutRepeating(saved, true)).toMatch(/from scratch.*`peer retry`.*`peer checkout /);
 });
 
 test.each([

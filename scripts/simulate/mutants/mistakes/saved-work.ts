@@ -33,9 +33,9 @@ export const savedWorkMutants: readonly Mutant[] = [
     firstSeed: 83,
     edits: [
       {
-        file: 'src/peer/core/worker/worker.ts',
-        find: "isCancelled = stopReason === 'cancelled'",
-        replace: 'isCancelled = false',
+        file: 'src/peer/core/claims/cancelled-work.ts',
+        find: 'this.#awaitingEnd.set(task.id, checkpoint);',
+        replace: '',
       },
     ],
   },
@@ -77,8 +77,20 @@ export const savedWorkMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/requests/submissions.ts',
-        find: 'const [savedWork] = failedEntries.flatMap((entry) => newestWorkOf(entry) ?? []);',
+        find: 'const [savedWork] = endedEntries.flatMap((entry) => newestWorkOf(entry) ?? []);',
         replace: 'const savedWork = undefined;',
+      },
+    ],
+  },
+  {
+    id: 'cancelled-retry-afresh',
+    mistake: 'Saved work: the retry of a cancelled task starts from scratch',
+    breaks: ['I13'],
+    edits: [
+      {
+        file: 'src/peer/core/requests/submissions.ts',
+        find: 'hasFailed(state) || isStop(terminalPhaseOf(state))',
+        replace: 'hasFailed(state)',
       },
     ],
   },

@@ -54,7 +54,7 @@ export function findRoundLinks(round: number, allRounds: readonly Round[]): Roun
 
 /**
  * Returns the status that decides how long a task's data is kept. A failed task is settled once a later round in
- * `allRounds` is done, unless a stop came first: the round after a stop begins afresh, without the failed task's work.
+ * `allRounds` is done, unless a stop came first: the round after a stop may begin afresh, without the failed task's work.
  */
 export function retentionStatusOf(taskRound: Round | null, allRounds: readonly Round[]): RetentionStatus {
   if (taskRound === null) return 'unknown';

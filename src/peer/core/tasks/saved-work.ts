@@ -77,7 +77,7 @@ export function workExpiryOf(
   return wallMs((endedAt ?? 0) + savedWorkRetentionMs);
 }
 
-/** Whether the task was cancelled with work that `peer checkout` can still get. */
+/** Whether the task was cancelled with work that `peer checkout` or `peer retry` can still get. */
 export const hasStoppedWork = (entry: WorkSources, now: Pick<Step, 'wallMs'>, timing: Timing): boolean =>
   isStop(terminalPhaseOf(entry.state)) && newestWorkOf(entry) !== null && now.wallMs < workExpiryOf(entry, timing);
 
@@ -88,12 +88,17 @@ export const hasStoppedWork = (entry: WorkSources, now: Pick<Step, 'wallMs'>, ti
 export function shouldKeepWork(id: TaskId, catalogue: Catalogue, step: Pick<Step, 'wallMs'>, timing: Timing): boolean {
   const entry = catalogue.get(id);
   if (entry === undefined) return false;
+  const entriesWithSameKey = catalogue.findByKey(entry.task.body.key);
+  const isCurrent = (other: CatalogueEntry): boolean =>
+    !isTerminal(other.state) || step.wallMs < workExpiryOf(other, timing);
   if (isStop(terminalPhaseOf(entry.state))) {
     // A worker may still be saving the first checkpoint.
     const mayHaveWork = entry.state.attempts.length > 0 || newestWorkOf(entry) !== null;
-    return mayHaveWork && step.wallMs < workExpiryOf(entry, timing);
+    const retries = entriesWithSameKey.filter(
+      ({ task, state }) => task.body.savedWork?.task === id && state.phase.name !== 'done',
+    );
+    return mayHaveWork && [entry, ...retries].some(isCurrent);
   }
-  const entriesWithSameKey = catalogue.findByKey(entry.task.body.key);
   if (isDuplicate(terminalPhaseOf(entry.state))) {
     const survivor =
       catalogue.findOpenTaskOf(entry.task.body) ??
@@ -102,5 +107,5 @@ export function shouldKeepWork(id: TaskId, catalogue: Catalogue, step: Pick<Step
   }
   const rounds = entriesWithSameKey.map(({ task, state }) => roundOf(task, state));
   if (retentionStatusOf(roundOf(entry.task, entry.state), rounds) === 'settled') return false;
-  return entriesWithSameKey.some((other) => !isTerminal(other.state) || step.wallMs < workExpiryOf(other, timing));
+  return entriesWithSameKey.some(isCurrent);
 }

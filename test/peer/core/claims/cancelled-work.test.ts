@@ -115,3 +115,49 @@ it.each(['before', 'after'])(
     expect(newestWorkOf(world.task(bystander, task) ?? expect.unreachable())?.checkpoint.attempt).toBe(2);
   },
 );
+
+it('a retry continues the checkpoint from after the cancel, and keeps it for longer than 14 days', () => {
+  const { world, task, worker, cancel } = startWork(true);
+  cancel();
+  world.runFor(1_000);
+  const [other = ''] = others(world, worker);
+  const next = submitted(world, world.retry(other, task));
+  world.until('the retry works', () => world.started.length === 2);
+  expect(world.started[1]?.job).toMatchObject({ task: { id: next }, saved: { task, checkpoint: last } });
+  world.leap(15 * 24 * 60 * minute);
+  world.runFor(10 * minute);
+  expect(world.hasCheckpoint(worker, task, last.blob)).toBe(true);
+});
+
+it('a PC that wakes after the cancel keeps its work if the next attempt has saved nothing', () => {
+  const world = new World(five.slice(0, 3), {
+    agent: () => [],
+    stop: ({ attempt }) =>
+      attempt === 1
+        ? [
+            [5, { type: 'checkpoint', checkpoint: last }],
+            [5, { type: 'stopped' }],
+          ]
+        : [[5, { type: 'stopped' }]],
+  });
+  world.runFor(100);
+  const task = submitted(world, world.submit('alpha'));
+  const worker = workerOf(world, task);
+  world.runFor(5_000);
+  world.sleep(worker);
+  world.until('another PC works', () => world.started.length === 2, 5 * minute);
+  world.command(others(world, worker)[0] ?? '', { type: 'cancel', task, reason: 'enough' });
+  world.runFor(minute);
+  world.wake(worker);
+  world.runFor(minute);
+  for (const name of world.names) expect(shownBlobOf(world, name, task)).toBe(last.blob);
+});
+
+it('a cancel keeps the checkpoint of a run that was already stopping for another reason', () => {
+  const { world, task, worker, cancel } = startWork(true, 3_000);
+  world.command(worker, { type: 'take', task, by: 'laptop' });
+  world.until('the agent stops', () => world.stopped.length === 1);
+  cancel();
+  world.runFor(minute);
+  for (const name of world.names) expect(shownBlobOf(world, name, task)).toBe(last.blob);
+});

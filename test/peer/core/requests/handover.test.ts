@@ -62,7 +62,14 @@ describe("a task that begins with a person's work", () => {
     expect(world.started[1]?.job).toMatchObject({ saved: { task, checkpoint: handover }, task: { body: { limits } } });
     world.command('beta', { type: 'cancel', task: next, reason: 'enough' });
     untilPhase(world, next, 'cancelled');
-    expect(world.reply(world.retry('beta', next))).toMatchObject({ type: 'refused' });
+    const third = submitted(world, world.retry('beta', next));
+    workerOf(world, third);
+    expect(world.started[2]?.job.saved).toMatchObject({ task, checkpoint: handover });
+    world.command('beta', { type: 'cancel', task: third, reason: 'enough' });
+    untilPhase(world, third, 'cancelled');
+    world.leap(15 * 24 * 3_600_000);
+    world.runFor(10_000);
+    expect(world.reply(world.retry('beta', third))).toMatchObject({ type: 'refused' });
   });
 });
 

@@ -367,7 +367,7 @@ describe('the saved work of a failed task', () => {
     world.runFor(10_000);
     expect(keepersOf(world, owner)).toEqual(expect.arrayContaining([...electorsOf(world, owner)]));
     expect(world.task('beta', next)?.stoppedWorkUntil).toBeDefined();
-    const fresh = retried(world, 'beta', next);
+    const fresh = submitted(world, world.submit('beta', { key }, true));
     untilPhase(world, fresh, 'assigned');
     expect(world.task('beta', fresh)?.task.body.savedWork).toBeUndefined();
     world.command('gamma', { type: 'cancel', task: fresh, reason: 'enough' });

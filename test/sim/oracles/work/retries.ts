@@ -119,7 +119,7 @@ export class KeptForRetries implements Observer {
     if (shown === undefined || (reply.type !== 'submitted' && reply.type !== 'pending')) return;
     const next = this.#tasks.get(reply.task);
     if (next === undefined) return;
-    const before = [...this.#failed].flatMap(([task, state]) =>
+    const before = [...this.#failed, ...this.#stopped].flatMap(([task, state]) =>
       shown.has(task) ? this.#savedIn(task, state, next).map((blob) => ({ task, blob })) : [],
     );
     if (before.length === 0 || before.some(({ blob }) => blob === next.body.savedWork?.checkpoint.blob)) return;
