@@ -317,7 +317,7 @@ describe.skipIf(program === null)('the page on a phone, in Chromium if it is on 
       await page.getByLabel('Repository').fill('acme/shop');
       await page.getByLabel('Or the number of an issue').fill('7');
     } else await page.locator('main textarea').fill('Yes');
-    const button = (await page.getByRole('button', { name, exact: true }).elementHandle()) ?? expect.unreachable();
+    const button = (await page.getByRole('button', { name }).elementHandle()) ?? expect.unreachable();
     // The second tap comes with the refusal, however slow this machine is.
     const textAfterSecondTap = await button.evaluate(async (element) => {
       const outcome = element.closest('form')?.querySelector('.outcome');
