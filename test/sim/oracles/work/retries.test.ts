@@ -102,6 +102,13 @@ describe('I13 (the work of a failed task is kept for a retry)', () => {
     expect(found(...failed, { ...started, storedEnds: [task.id] }, ...retried(retry()))).toEqual(['I13']);
   });
 
+  it('is violated by a retry of a cancelled task that starts from scratch', () => {
+    const phase = { name: 'cancelled', reason: 'enough', duplicateOf: null } as const;
+    const cancelled = failed.map((one) => (one.type === 'told-end' ? { ...one, state: { ...state, phase } } : one));
+    expect(found(...cancelled, ...retried(retry(savedWork)))).toEqual([]);
+    expect(found(...cancelled, ...retried(retry()))).toEqual(['I13']);
+  });
+
   it('is violated by a retry that starts from scratch, unless somebody had asked for that', () => {
     const again = { type: 'submit', draft: draftOf(task), again: true } as const;
     const asked: Observation = { at: 20, peer: 'alpha', type: 'asked', id: '0', command: again };
