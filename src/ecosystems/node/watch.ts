@@ -14,10 +14,13 @@ const runners: readonly { readonly watches: RegExp; readonly option: string }[] 
   { watches: /\bkarma start\b(?!.*--single-?[rR]un)/, option: '--single-run' },
 ];
 
-/** By runner, the words that change nothing with `CI=true`. */
+/** By runner, the words that change nothing with `CI=true`, or only add a field to a report. */
 const impliedWords: readonly { readonly runner: RegExp; readonly word: RegExp }[] = [
   { runner: /^vitest(?: |$)/, word: /^--(?:run|no-watch|watch=false)$/ },
-  { runner: /^(?:jest|(?:react-scripts|craco) test)(?: |$)/, word: /^--(?:ci|no-watch(?:All)?|watch(?:All)?=false)$/ },
+  {
+    runner: /^(?:jest|(?:react-scripts|craco) test)(?: |$)/,
+    word: /^--(?:ci|no-watch(?:All)?|watch(?:All)?=false|testLocationInResults)$/,
+  },
 ];
 
 /** Returns what the program does as part of a test command: with `CI=true`, and ending after one run. */

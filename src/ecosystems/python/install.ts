@@ -147,6 +147,15 @@ async function createUvInstall(project: Tree, uvProjects: readonly Tree[]): Prom
   };
 }
 
+/**
+ * Poetry and PDM write no bytecode, and neither do the tests, so each of their runs would compile its imports again. Some
+ * packages contain files that do not compile.
+ */
+const withBytecode = <T extends ProjectCommand>(command: T): T => ({
+  ...command,
+  line: `${command.line} && { .venv/bin/python -I -m compileall -qq -j 0 .venv/lib > /dev/null 2>&1 || true; }`,
+});
+
 function createPoetryInstall(project: Tree, { tool }: Pyproject): InstallCommand {
   // Poetry leaves out an optional group unless it is named.
   const groups = Object.entries(tool.poetry?.group ?? {}).flatMap(([name, { optional }]) => (optional ? [name] : []));
@@ -159,9 +168,9 @@ function createPoetryInstall(project: Tree, { tool }: Pyproject): InstallCommand
   ].join('; ');
   const command = { ...createCommand(project, 'poetry install', line), isUnlocked: !project.has('poetry.lock') };
   return {
-    ...command,
+    ...withBytecode(command),
     outputPath: '.venv',
-    fallbacks: [withoutProject({ ...command, line: `${line} --no-root` })],
+    fallbacks: [withoutProject(withBytecode({ ...command, line: `${line} --no-root` }))],
     isRepeatedBy: (words) =>
       /^poetry install(?: (?:-n|-v+|--no-(?:interaction|ansi)|--all-extras))*$/.test(words.join(' ')),
   };
@@ -173,7 +182,9 @@ const createVenvScript = '[ -d .venv ] || python3 -m venv --without-pip .venv';
 /** PDM installs the groups that its lock file has. */
 function createPdmInstall(project: Tree): InstallCommand {
   const createPdmCommand = (name: string, options = '') =>
-    createCommand(project, name, `command -v pdm > /dev/null && { ${createVenvScript}; }; ${name}${options}`);
+    withBytecode(
+      createCommand(project, name, `command -v pdm > /dev/null && { ${createVenvScript}; }; ${name}${options}`),
+    );
   return {
     ...createPdmCommand('pdm install --check'),
     outputPath: '.venv',

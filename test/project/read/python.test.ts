@@ -183,3 +183,15 @@ test.each([
   const { jobs } = await pipelineOf(treeOf(workflow({ ci: job([`${line}\nruff check`]) })));
   expect(jobs[0]?.steps).toMatchObject([{ script: `{ ${search} || ${line}; }\nruff check` }]);
 });
+
+test.each([
+  ['pip install uv', 'uv run ruff check', true],
+  ['python -m pip install --upgrade uv', 'uv run ruff check', true],
+  ['pip install uv==0.9.1', 'uv run ruff check', false],
+  ['pip install uv ruff', 'ruff check', false],
+  ['pip install uv', 'ruff check && python -m uv build', false],
+])("`%s` before `%s` gives way to the peer's uv: %s", async (install, check, isSkipped) => {
+  const { jobs } = await pipelineOf(treeOf(workflow({ ci: job([install, check]) })));
+  const script = isSkipped ? `{ command -v uv > /dev/null || ${install}; }` : install;
+  expect(jobs[0]?.steps[0]).toMatchObject({ script });
+});

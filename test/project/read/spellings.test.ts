@@ -22,6 +22,7 @@ test.each([
   ['npm run test:run', 'npx vitest'],
   ['react-scripts test', 'npm test -- --watchAll=false'],
   ['jest', 'npx jest --ci'],
+  ['jest', 'npm test -- --ci --testLocationInResults'],
   ['jest', 'npx cross-env CI=true npm test'],
 ])('`%s` runs once if CI has `%s`', async (script, step) => {
   expect(await listTests({ test: script, 'test:run': 'vitest run' }, step)).toEqual(['npm test']);

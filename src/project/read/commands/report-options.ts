@@ -10,7 +10,7 @@ type Words = readonly string[];
  */
 const harmlessFlagPatterns = [
   /^-(?:v+|q+|r[aAfEsxXpPN]+|json|cover)$/,
-  /^--(?:verbose|quiet|silent|showlocals|no-header|(?:no-)?colou?rs?(?:=\w+)?)$/,
+  /^--(?:verbose|quiet|silent|showlocals|no-header|testLocationInResults|(?:no-)?colou?rs?(?:=\w+)?)$/,
   /^--(?:(?:experimental-test-)?coverage|collectCoverage|cov-(?:branch|append))$/,
   // `CI=true` has the same effect on the own command.
   /^--(?:ci|run|watch(?:All)?=false)$/,

@@ -34,6 +34,12 @@ function adaptUv({ text, words }: ScriptCommand): string {
   return /\buv pip /.test(text) ? text.replaceAll(/(\buv pip .*?) --system(?=\s|$)/g, '$1') : text;
 }
 
+/** The peer provides uv as a program. A job that names a version, or needs the module, still gets its install. */
+const skipUvInstall = ({ text, words }: ScriptCommand): string | undefined =>
+  /^(?:python3? -m )?pip[3x]? install (?:-U |--upgrade )?uv$/.test(words.join(' '))
+    ? `{ command -v uv > /dev/null || ${text}; }`
+    : undefined;
+
 /** `used` are the projects whose packages the job's commands need. Returns the steps, and the projects that they add. */
 export function adaptPythonSteps(
   { env }: CiJob,
@@ -48,8 +54,10 @@ export function adaptPythonSteps(
   const venvFolder = others.length === 0 ? first : '';
   const inVenv = repeated.filter((project) => environmentOf(project) === venvFolder);
   let hasOtherPackages = false;
+  const needsUvModule = steps.some(({ script }) => /-\w*m uv\b/.test(script));
+  const adaptCommand = (one: ScriptCommand): string => (needsUvModule ? undefined : skipUvInstall(one)) ?? adaptUv(one);
   const adapt = (step: CiStep): CiStep => {
-    const script = replaceCommands(step.script, step.commands, adaptUv);
+    const script = replaceCommands(step.script, step.commands, adaptCommand);
     const commands = script === step.script ? step.commands : listCommands(script, step.folder);
     const skipped = step.commands.flatMap((command, index) => {
       const project = hasOtherPackages ? undefined : findRepeated(command, inVenv);
