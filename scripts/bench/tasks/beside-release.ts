@@ -34,8 +34,10 @@ const medianOf = (costs: readonly Cost[]): Cost => ({
 async function inTurns(sides: Pair<Side>, runs: number, run: (side: Side) => Promise<Cost>): Promise<Pair<Cost>> {
   const [now, released]: Pair<Cost[]> = [[], []];
   for (let count = 0; count < runs; count += 1) {
+    // The side that runs second may find the disk and the caches in another state.
+    if (count % 2 === 1) released.push(await run(sides[1]));
     now.push(await run(sides[0]));
-    released.push(await run(sides[1]));
+    if (count % 2 === 0) released.push(await run(sides[1]));
   }
   return [medianOf(now), medianOf(released)];
 }
@@ -71,8 +73,7 @@ export const taskBesideRelease = (runs: number, executor: 'command' | 'claude-co
 export const pauseBesideRelease = (runs: number): Promise<readonly Figure[]> =>
   withSides({}, async (sides) => {
     await warmUp(sides);
-    // Each side also pauses while the other has its turn.
-    const costs = await inTurns(sides, runs, (side) => delay(side === sides[0] ? pauseMs : 0).then(() => side.byApi()));
+    const costs = await inTurns(sides, runs, (side) => delay(pauseMs).then(() => side.byApi()));
     return compareBoth('a task after a pause', costs);
   });
 

@@ -1,6 +1,6 @@
 /**
  * Compares the CPU time of a task with that of the work by hand: a clone, an install and CI's commands, once. The made-up
- * projects compute a fixed number of hashes, so their cost does not depend on what else the machine does.
+ * projects compute a fixed number of hashes. Their CPU time still varies with the machine, so the builds and suites are counted too.
  */
 import { execFile, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,6 +10,9 @@ import { promisify } from 'node:util';
 import { type Figure, figure } from '../figures.ts';
 
 const program = join(import.meta.dirname, '../../../dist/cli.js');
+
+/** The names that a build and one test file give their processes. Only a whole suite has that file. */
+const titles = { builds: 'counted-build', suites: 'counted-suite' };
 
 /** The most CPU time of a task: `times` that of the work by hand, plus `plusSeconds`. */
 interface Aim {
@@ -84,9 +87,10 @@ function generateFiles(
       jobs: { test: { 'runs-on': 'ubuntu-latest', steps } },
     }),
     'package.json': JSON.stringify({ scripts: { build: 'node build.js', test: 'node --test test/*.test.js' } }),
-    'build.js': `${compute(buildHashes)}require('node:fs').cpSync('src', 'dist', { recursive: true });\n`,
+    'build.js': `process.title = '${titles.builds}';\n${compute(buildHashes)}require('node:fs').cpSync('src', 'dist', { recursive: true });\n`,
     'src/index.js': 'exports.total = () => 1;\n',
     ...Object.fromEntries(Array.from({ length: testFileCount }, (_, index) => [`test/part${index}.test.js`, test])),
+    'test/part1.test.js': `process.title = '${titles.suites}';\n${test}`,
   };
 }
 
@@ -105,24 +109,29 @@ async function measureShape(shape: Shape, scale: number, folder: string): Promis
     mkdirSync(dirname(join(folder, 'source', path)), { recursive: true });
     writeFileSync(join(folder, 'source', path), text);
   }
-  const run = (line: string) => measureCpuSeconds(line, folder);
+  const run = (line: string) => measure(line, folder);
   await run(
     'cd source && git init -qb main && git add --all && git commit -qm Start && git clone -q --bare . ../r.git',
   );
-  const byHand = await run(
+  const { seconds: byHand } = await run(
     `git clone -q r.git mine && cd mine && ${toEdit(shape, 'first')} && npm install && npm run build && npm test`,
   );
   const runTask = async (name: string, { times, plusSeconds }: Aim): Promise<readonly Figure[]> => {
     writeFileSync(join(folder, 'agent.sh'), toEdit(shape, name));
     const options = `--sandbox require --repo "$PWD/r.git" --prompt 'Add ${name}' --command "$(cat agent.sh)"`;
-    const seconds = await run(`'${process.execPath}' '${program}' run ${options}`);
+    const { seconds, builds, suites } = await run(`'${process.execPath}' '${program}' run ${options}`);
     // The merge of a verified change leaves the next task a base commit whose count the peer remembers.
     await run(`cd r.git && branch=$(git for-each-ref --format='%(refname)' refs/heads/peer) &&
       git log --format=%B main..$branch | grep -qx 'Mesh-Verify: passed' &&
       git update-ref refs/heads/main $branch && git update-ref -d $branch`);
     const aim = Math.round((times + plusSeconds / byHand) * 100) / 100;
-    const subject = `${shape.name}, a ${name} task: CPU`;
-    return [figure(subject, seconds, 's'), figure(`${subject} compared with by hand`, seconds / byHand, '×', aim)];
+    const subject = `${shape.name}, a ${name} task`;
+    return [
+      figure(`${subject}: CPU`, seconds, 's'),
+      figure(`${subject}: CPU compared with by hand`, seconds / byHand, '×', aim),
+      figure(`${subject}: builds`, builds, ''),
+      figure(`${subject}: whole suites`, suites, ''),
+    ];
   };
   return [
     figure(`${shape.name}: CPU by hand`, byHand, 's'),
@@ -132,11 +141,20 @@ async function measureShape(shape: Shape, scale: number, folder: string): Promis
 }
 
 /** No parent waits for the processes of a sandbox, so `time` and `/proc` would miss them. `perf` follows every child. */
-async function measureCpuSeconds(line: string, folder: string): Promise<number> {
-  const report = join(folder, 'perf.csv');
+async function measure(line: string, folder: string) {
+  const [report, events] = [join(folder, 'perf.csv'), join(folder, 'perf.data')];
   const env = { PATH: process.env.PATH, HOME: folder, PEER_HOME: join(folder, '.issue-mesh') };
-  const args = ['stat', '-x,', '-e', 'task-clock', '-o', report, '--', '/bin/sh', '-c', line];
-  await promisify(execFile)('perf', args, { cwd: folder, env });
+  const perf = (...args: readonly string[]) =>
+    promisify(execFile)('perf', args, { cwd: folder, env, maxBuffer: Infinity });
+  const stat = ['perf', 'stat', '-x,', '-e', 'task-clock', '-o', report, '--', '/bin/sh', '-c', line];
+  // The event `dummy` takes no samples, and records only what processes start and how they are named.
+  await perf('record', '-q', '-e', 'dummy', '--no-buildid', '-o', events, '--', ...stat);
   const [, count, unit] = /^([\d.]+),(\w*),task-clock/m.exec(readFileSync(report, 'utf8')) ?? [];
-  return Number(count) / (unit === 'msec' ? 1e3 : 1e9);
+  const { stdout } = await perf('script', '--show-task-events', '-i', events);
+  const countNamed = (title: string): number => stdout.split(`PERF_RECORD_COMM: ${title}:`).length - 1;
+  return {
+    seconds: Number(count) / (unit === 'msec' ? 1e3 : 1e9),
+    builds: countNamed(titles.builds),
+    suites: countNamed(titles.suites),
+  };
 }
