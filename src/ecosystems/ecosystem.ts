@@ -200,6 +200,19 @@ export interface Ecosystem {
   readonly skipLines?: readonly RegExp[];
   /** The same for failed tests. A test that was cancelled, has crashed or has timed out is one of those. */
   readonly failLines?: readonly RegExp[];
+  /** Matches the line of a summary that reports a failed file or suite. The count of tests next to it may have no failure. */
+  readonly failedFileLine?: RegExp;
+  /** For a runner that counts the tests which a filter leaves out. */
+  readonly deselection?: {
+    /** Its group is their number. */
+    readonly countLine: RegExp;
+    /** Is printed once in each run. Two runs may divide the suite between them. */
+    readonly runLine: RegExp;
+    /** Shows that the other tests belong to other shards. */
+    readonly shardLine?: RegExp;
+  };
+  /** Its group has a dot for each passed test, for a runner whose summary can make too few tests seem to pass. */
+  readonly passMarksLine?: RegExp;
   /** Matches a skipped test that the runner's summary counts as passed. */
   readonly miscountedLine?: RegExp;
   /** The lines between these two are the output of single tests, which the runner's own summary counts again. */

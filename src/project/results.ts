@@ -122,6 +122,11 @@ export interface FailureSummary {
   readonly failureLines: ReadonlyMap<string, readonly string[]>;
   /** Maps each of those lines that has a monorepo tool's prefix to the line without it. */
   readonly bareLines?: ReadonlyMap<string, string>;
+  /**
+   * The lines whose test has a long number in its name, such as `year 2024`, by a key that keeps the number. The other keys drop
+   * it, because it may be a port or a time. Absent once a retry has shown that.
+   */
+  readonly numberedLines?: ReadonlyMap<string, string> | undefined;
   /** The keys of those lines that come from a test runner, and not from a log or a compiler. */
   readonly failedTestKeys?: readonly string[];
   /** The first error messages, for people to read. */
@@ -216,6 +221,9 @@ export const listSteps = (results: Results): readonly StepResult[] =>
 
 export const findStep = (results: Results, id: string): StepResult | undefined =>
   listSteps(results).find((step) => step.id === id);
+
+export const mapSteps = (results: Results, change: (step: StepResult) => StepResult): Results =>
+  Object.fromEntries(Object.entries(results).map(([id, job]) => [id, { ...job, steps: job.steps.map(change) }]));
 
 export const stepsOf = (strategy: readonly TestRun[], results: Results): readonly StepResult[] =>
   stepIdsOf(strategy).flatMap((id) => findStep(results, id) ?? []);

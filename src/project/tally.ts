@@ -5,7 +5,7 @@
  * from a narrow run, or unknown. An unknown count is not zero, and its trend is neither a gain nor a loss.
  */
 import { stepIdsOf, type TestRun } from './pipeline.ts';
-import { findStep, type Results, type StepResult, stepsOf, type TestCount } from './results.ts';
+import { findStep, mapSteps, type Results, type StepResult, stepsOf, type TestCount } from './results.ts';
 
 /** One count for each step. Null if its output has none, and undefined if it has not run. */
 type Counts = readonly (Omit<TestCount, 'ecosystems'> | null | undefined)[];
@@ -158,6 +158,10 @@ export function replaceChangedFiles(onChange: StepResult | undefined, replacemen
     silentFiles: [...otherSilentFiles, ...listSilentFiles([replacement])],
   };
 }
+
+/** If a change only adds test files, its old tests are those outside its narrow runs. */
+export const deriveOldTests = (change: Results): Results =>
+  mapSteps(change, (step) => ({ ...step, tests: replaceChangedFiles(step, null) }));
 
 /** Compares the base commit with the old tests on the change, in those steps that have both counts. */
 export function tallyOldTests(strategy: readonly TestRun[], input: TallyInput, old: Results): Tally {

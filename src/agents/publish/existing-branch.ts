@@ -32,7 +32,7 @@ import {
   readOwnTextChange,
   replyOnPull,
 } from './pull-reply.ts';
-import { findHoldReason } from './pull-request-text.ts';
+import { findHoldReason, hasAcceptableFailures } from './pull-request-text.ts';
 
 /** Adds commits to a branch that people also push to, and replies on its pull request. */
 export class ExistingBranchPublisher implements Publisher {
@@ -95,6 +95,7 @@ export class ExistingBranchPublisher implements Publisher {
     const cause = holdCauseOfVerdict((await description).verdict);
     const mayMove = listUnjudged((await description).verdict).length > 0;
     const isInherited = inheritsRemoval(this.#target, await description);
+    const isAcceptable = hasAcceptableFailures(this.#deps.job.task, await description);
     let tipCommit = commit;
     let tipChecks: PublishedWork['checks'] = null;
     const push = async (): Promise<PublishOutcome | null> => {
@@ -116,7 +117,7 @@ export class ExistingBranchPublisher implements Publisher {
         if (pull !== null) await forge.dequeue?.(pull.number);
         // A person's auto-merge may take the commit as soon as it is pushed.
         if (pull !== null && reason !== null)
-          await forge.hold?.(pull.number, { commit, reason, cause, mayDraft: !isAdopted, isInherited });
+          await forge.hold?.(pull.number, { commit, reason, cause, mayDraft: !isAdopted, isInherited, isAcceptable });
         await acquireGrant(this.#deps, 'push', commit, start);
         // A grant can take long, for example while a new leader is elected.
         const endedMeanwhile = await this.#failIfEnded();

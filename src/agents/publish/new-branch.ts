@@ -34,7 +34,7 @@ import {
   type PublishOutcome,
   type PublishRequest,
 } from './publisher.ts';
-import { findHoldReason, formatPullRequest, type WorkDescription } from './pull-request-text.ts';
+import { findHoldReason, formatPullRequest, hasAcceptableFailures, type WorkDescription } from './pull-request-text.ts';
 
 /**
  * Maximum number of pushes that may fail because the branch has moved. Beyond this, someone else is probably using the
@@ -169,7 +169,7 @@ export class NewBranchPublisher implements Publisher {
     return judgeTip(tip, { task: job.task.id, attempt: job.attempt, event, commit }, branch);
   }
 
-  /** Opens the pull request, as a draft if the work fails its checks or removes tests. */
+  /** Opens the pull request, as a draft if the work has new failures or removes tests. */
   async #openPullRequest(commit: CommitId, description: WorkDescription): Promise<PublishOutcome> {
     const { job, event, forge, getCostUsd, getModels, backoffMs, signal } = this.#deps;
     const verified = toVerifiedFlag(description.verdict);
@@ -207,7 +207,7 @@ export class NewBranchPublisher implements Publisher {
         base: job.task.body.base,
         title,
         body,
-        isDraft: reason !== null,
+        isDraft: reason !== null && !hasAcceptableFailures(job.task, description),
         labels: job.task.body.labels ?? [],
         commit,
       });

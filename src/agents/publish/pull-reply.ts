@@ -15,6 +15,7 @@ import { acquireGrant, type PublisherDeps } from './publisher.ts';
 import {
   findHoldReason,
   formatOmissions,
+  hasAcceptableFailures,
   listUnansweredObjections,
   toVerdictSection,
   type WorkDescription,
@@ -120,8 +121,9 @@ async function send(
   const { pull, isAdopted } = target;
   const { commit, description, hasVerdict } = work;
   const isContested = listUnansweredObjections(job.task, description.verdict).length > 0;
-  const isVerified = hasVerdict && toVerifiedFlag(description.verdict) === true && !isContested;
-  const isReady = isVerified && !isAdopted && findHoldReason(description) === null;
+  const isVerified = toVerifiedFlag(description.verdict) === true;
+  const isReady =
+    hasVerdict && !isContested && !isAdopted && (isVerified || hasAcceptableFailures(job.task, description));
   // What only describes a pushed commit is true even if this attempt has lost the task.
   if (replies.length > 0 || isReady) await acquireGrant(deps, 'open', commit, commit);
   await forge.postReplies?.(pull.number, [...replies, ...explanation]);

@@ -5,7 +5,13 @@ import { fenceFor, toCodeBlock } from '../../forge/text/markdown/code-block.ts';
 import { withWarningOf } from '../../forge/text/warning.ts';
 import type { FilteredFile } from '../../git/commit/checks/filters.ts';
 import { type ExcludedChanges, submodulesFile } from '../../git/commit/workflows.ts';
-import { hasPassedChecks, holdCauseOfVerdict, isChangeAtFault, type Verdict } from '../../project/judge/verdict.ts';
+import {
+  hasOnlyOldFailures,
+  hasPassedChecks,
+  holdCauseOfVerdict,
+  isChangeAtFault,
+  type Verdict,
+} from '../../project/judge/verdict.ts';
 import type { Task } from '../../protocol/record.ts';
 import { existingBranchOf, openObjectionsOf } from '../../protocol/task/source.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
@@ -151,6 +157,7 @@ export function toVerdictSection(task: Task, commit: CommitId, description: Work
   const paragraphs = [
     formatVerdictSection(verdict, commit, body.repository, {
       omissions: toOmissionFindings(description.omissions),
+      mustPass: body.verify !== null,
       hasEarlierResults: existingBranchOf(body) !== null,
       objections,
     }) ?? 'Not verified.',
@@ -170,6 +177,7 @@ export function toVerdictSection(task: Task, commit: CommitId, description: Work
     commit,
     verdict: verdict.type === 'not-run' || cause === 'author' || objections.length > 0 ? 'unverified' : verdict.type,
     cause,
+    isAcceptable: hasAcceptableFailures(task, description),
     text,
   };
 }
@@ -193,6 +201,13 @@ export function findHoldReason({ verdict, deletedTests = [] }: WorkDescription):
   const removesTests = verdict.problem?.code === 'removed' || (verdict.type === 'not-run' && deletedTests.length > 0);
   return removesTests ? 'it removes or skips tests.' : null;
 }
+
+/**
+ * Old failures that `/peer merge` can accept make no draft. Such tests often need what only CI has, such as Docker, and CI often
+ * skips drafts.
+ */
+export const hasAcceptableFailures = ({ body }: Task, { verdict }: WorkDescription): boolean =>
+  body.verify === null && hasOnlyOldFailures(verdict);
 
 const formatRebaseNotice = (branch: string): string =>
   `Someone force-pushed to \`${oneLine(branch, 200)}\` while the agent was working. This change was rebased onto the new history, and was not tested again.`;

@@ -10,6 +10,7 @@ import {
   type CheckReport,
   type FailureReport,
   failedTestsOf,
+  hasOnlyOldFailures,
   holdCauseOfVerdict,
   isChangeAtFault,
   listWaitingChecks,
@@ -25,15 +26,17 @@ import type { TestProblem } from '../../protocol/causes.ts';
 import { isNamedWithStep } from '../../protocol/checks.ts';
 import type { CheckRow } from '../../protocol/result-details.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
-import { addsNoFailure, skipsOwnTests } from '../../protocol/watching/merging.ts';
+import { skipsOwnTests } from '../../protocol/watching/merging.ts';
 import { describeObjections, describeRemovedTests, type ResultFindings } from '../../view/concerns/concern-text.ts';
 import { listAlertTexts, listConcerns } from '../../view/concerns/concerns.ts';
 import type { Objection } from '../../view/concerns/objections.ts';
 import { formatCheckTable } from '../../view/report/check-table.ts';
+import { joinWords } from '../../view/text/cause-text.ts';
 import {
   checkResultText,
   checkTitle,
   describeOldFailures,
+  noNewFailuresText,
   oldTestsPassText,
   type ProofFacts,
   proofText,
@@ -59,8 +62,13 @@ const describeFailure = (one: FailureReport): string => `${label(one.command, on
 
 export const describeBase = ({ branch, commit }: Base): string => `${inlineCode(branch)} at ${commit.slice(0, 10)}`;
 
-const describeCounts = ({ passed, skipped }: ShownCounts): string =>
-  `${passed} passing${skipped > 0 ? ` and ${skipped} skipped` : ''}`;
+const describeCounts = ({ passed, skipped, deselected }: ShownCounts): string =>
+  joinWords(
+    [`${passed} passing`, skipped && `${skipped} skipped`, deselected && `${deselected} deselected`].flatMap(
+      (part) => part || [],
+    ),
+    'and',
+  );
 
 const describeTestCounts = ({ before, after }: NonNullable<Verdict['testCounts']>): string =>
   `${describeCounts(after)}, instead of ${describeCounts(before)}`;
@@ -165,12 +173,19 @@ const namePaths = (intro: string, paths: readonly string[] = []): readonly strin
 /** What a reviewer must know before anything else. The verdict's headline says why a commit is not verified. */
 export function listWarnings(verdict: Verdict, omissions?: OmissionFindings): readonly string[] {
   const findings = toFindings(verdict);
-  const result = { ...findings, ...omissions, details: { ...findings.details, ...omissions?.details } };
+  const problem = verdict.problem && { testProblem: verdict.problem };
+  const result = {
+    ...findings,
+    ...problem,
+    checks: [...toCheckRows(verdict)],
+    ...omissions,
+    details: { ...findings.details, ...omissions?.details },
+  };
   return [
     ...(verdict.lastWords
       ? [`The checks still fail. The agent’s last message: ${sanitizeText(verdict.lastWords)}`]
       : []),
-    ...listAlertTexts(listConcerns({ head: result, results: [result] })),
+    ...listAlertTexts(listConcerns({ head: result, results: [result] }), result),
   ];
 }
 
@@ -214,7 +229,9 @@ export function describeChecks(verdict: Verdict): readonly string[] {
   return [
     ...listWarnings(verdict),
     ...(proof ? [proof] : []),
-    ...(oldTests?.result === 'pass' ? [[oldTestsPassText, ...namePaths('It edits', oldTests.paths)].join(' ')] : []),
+    ...(oldTests?.result === 'pass'
+      ? [[oldTestsPassText(!oldTests.isNarrow), ...namePaths('It edits', oldTests.paths)].join(' ')]
+      : []),
     ...listGaps(verdict),
     ...(rows.length < 2 ? [] : rows),
     ...describeOldFailures(oldFailuresOf(verdict)),
@@ -266,6 +283,13 @@ const acceptRemovalText =
 const acceptSkipsText =
   'A skipped test proves nothing, so this change is not merged automatically. A `/peer merge` accepts that, if the mesh watches this repository.';
 
+function formatUnverifiedHeadline(verdict: Verdict, reason: string): string {
+  const facts = oldFailuresOf(verdict);
+  const haveTestsRun = Boolean(facts?.passed || facts?.failed);
+  const outlook = haveTestsRun && hasOnlyOldFailures(verdict) ? ` There are ${noNewFailuresText(facts)}.` : '';
+  return `Not verified: ${reason}.${outlook}`;
+}
+
 /** What the agent's work lacks, as a result has it. */
 export type OmissionFindings = Pick<ResultFindings, 'incomplete' | 'details'>;
 
@@ -294,7 +318,7 @@ export function formatVerdictSection(
   if (reason === null) return null;
   const rows = toCheckRows(verdict);
   const commits = base && rows.length > 0 && `${commit.slice(0, 10)} together with ${describeBase(base)}`;
-  const unverified = isChangeAtFault(verdict) ? `**Not ready: ${reason}.**` : `Not verified: ${reason}.`;
+  const unverified = isChangeAtFault(verdict) ? `**Not ready: ${reason}.**` : formatUnverifiedHeadline(verdict, reason);
   const contested = objections.length > 0 && `Not verified yet. ${describeObjections(objections)}`;
   const heading =
     type === 'passed' && !contested
@@ -311,6 +335,7 @@ export function formatVerdictSection(
     failedTests: failedTestsOf(verdict),
     oldFailures: oldFailuresOf(verdict),
     oldTests: oldTests?.result,
+    haveAllOldTestsRun: !oldTests?.isNarrow,
     ...toProofFacts(verdict),
     hasEmptyDatabase,
     notableChanges: verdict.notableChanges,
@@ -327,7 +352,7 @@ export function formatVerdictSection(
     ...describeSettings(verdict, 'forge'),
     ...(output.length === 0 ? [] : ['<details><summary>Output</summary>', ...output, '</details>']),
     skipsOwnTests(findings) && acceptSkipsText,
-    !mustPass && addsNoFailure(findings) && acceptFailuresText,
+    !mustPass && hasOnlyOldFailures(verdict) && acceptFailuresText,
     verdict.removedTests && listWaitingChecks(verdict).length > 0 && describeRemovedTests(toFindings(verdict)),
     verdict.removedTests && !hasEarlierResults && acceptRemovalText,
     ...describeWayOut(verdict, repository, 'forge'),

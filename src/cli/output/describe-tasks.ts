@@ -1,6 +1,7 @@
 import { formatElapsed, pluralize, sanitizeLine } from '../../base/console-text.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { parsePullKey } from '../../protocol/values/task-key.ts';
+import { addsNoFailure } from '../../protocol/watching/merging.ts';
 import { countAttempts } from '../../view/task/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { priorityText } from '../../view/text/placement/queue-text.ts';
@@ -89,6 +90,7 @@ function formatStateCell(task: TaskJson): string {
   if (hasNewerCommits(task)) return 'done, has newer commits';
   const { verified, secondLook, pullRequest } = task.result;
   if (verified === null) return `done, ${unverifiedWord(task.result)}`;
+  if (addsNoFailure(task.result)) return 'done, no new failures';
   if (!verified) return pullRequest === null ? 'done, checks fail' : 'draft: checks fail';
   return secondLook?.remarks === null ? 'done, not reviewed' : 'done';
 }

@@ -63,6 +63,9 @@ export const rust: Ecosystem = {
     /(?:^test result:|\d+ tests? run:) (?=(?:.* (?<failed>\d+) failed)?)(?:.* (?<late>\d+) timed out)?/,
     /^process didn't exit successfully: `\S*target\/.*\(signal: (?<crashed>)/,
   ],
+  // With `--no-fail-fast`, the last summary is that of one target, which may have passed.
+  failedFileLine: /^error: \d+ targets? failed:$/,
+  deselection: { countLine: /^test result: .* (\d+) filtered out/, runLine: /^Finished `?test\b/ },
   // cargo-nextest
   nestedOutput: { start: /^Starting \d+ tests? across \d+ binar/, end: /^Summary \[ ?[\d.]+s\] / },
   installed: ['Cargo.lock'],

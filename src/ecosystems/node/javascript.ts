@@ -130,6 +130,8 @@ export const javascript: Ecosystem = {
     /^(?<failed>\d+) (?:failing|(?:tests? )?failed|fail|interrupted|tests? remained pending after a timeout)$/,
     /^Tests:? (?<failed>\d+) failed/,
   ],
+  // Vitest, Jest
+  failedFileLine: /^Test (?:Files|Suites:) \d+ failed/,
   installed: ['**/node_modules', '.yarn', '.pnp.cjs', '.pnp.loader.mjs', ...Object.values(lockFiles).flat()],
   installsOnlyPackages: true,
   managerFiles: /\/?node_modules\/\.[^/]+$/,

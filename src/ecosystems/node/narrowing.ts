@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import { shellQuote } from '../../base/console-text.ts';
 import type { Narrowing, NarrowRequest } from '../ecosystem.ts';
-import { foldersAround, isInFolder } from '../tree.ts';
+import { foldersAround, isInFolder, type Tree } from '../tree.ts';
 import { unquote } from './calls.ts';
 import type { Workspace } from './install.ts';
 import { matchesGlob, type NodePackage, readPackage } from './package.ts';
@@ -32,6 +32,13 @@ module.exports = () => ({ filtered: wanted.flatMap((test) => [test, { test }]) }
     ],
   };
 }
+
+/** `--filter` would replace a filter of the settings, and so run a file that the suite leaves out. */
+const hasJestFilter = (root: Tree): Promise<boolean> =>
+  root.anyContentMatches(
+    root.pathsMatching(/(?:^|\/)(?:package\.json|[^/]*jest[^/]*\.(?:[cm]?[jt]s|json))$/),
+    /\bfilter["']?\s*:/,
+  );
 
 const vitestValuePattern =
   /^(?:-[cr]|--(?:config|root|dir|project|reporter|environment|pool|mode|exclude|maxWorkers))$/;
@@ -94,7 +101,7 @@ export const createNarrowing = (detectManager: (root: NodePackage) => Workspace[
     const edit = program.call.some((word) => selectingOptionPattern.test(word))
       ? null
       : findRunner(program)?.narrow(program, request);
-    if (!edit) return null;
+    if (!edit || (findRunner(program)?.narrow === narrowJest && (await hasJestFilter(tree)))) return null;
     const top = foldersAround(`${program.folder}/.`).findLast((one) => tree.subtree(one).has('package.json'));
     const root = await readPackage(tree.subtree(top ?? folder));
     const { toScript } = await createScriptEditor(

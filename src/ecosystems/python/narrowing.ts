@@ -5,6 +5,7 @@ import type { Narrowing } from '../ecosystem.ts';
 
 /**
  * pytest collects a file on its command line without asking `pytest_ignore_collect`. pytest 7 needs a package's `__init__.py`.
+ * pytest still loads such a file, and the `conftest.py` of every folder. If one of those skips, that is no test of the change.
  * A plugin that splits the suite would put other tests into this group, so the run then fails, and the whole suite runs.
  */
 const toPlugin = (paths: readonly string[]): string => `import os, pytest
@@ -15,6 +16,11 @@ def pytest_configure(config):
 def pytest_ignore_collect(collection_path):
     if collection_path.is_file() and collection_path.name != "__init__.py" and os.path.realpath(collection_path) not in WANTED:
         return True
+@pytest.hookimpl(hookwrapper=True)
+def pytest_make_collect_report(collector):
+    report, path = (yield).get_result(), os.path.realpath(collector.path)
+    if report.skipped and not any(one == path or one.startswith(path + os.sep) for one in WANTED):
+        report.outcome, report.longrepr = "passed", None
 def pytest_collection_modifyitems(items):
     items[:] = [item for item in items if os.path.realpath(item.path) in WANTED]
 `;

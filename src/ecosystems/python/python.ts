@@ -101,6 +101,15 @@ export const python: Ecosystem = {
   failLines: [
     /^[= ]*(?=\d+ (?:failed|passed|skipped).* in [\d.]+s)(?:(?<failed>\d+) failed)?(?:.* (?<errors>\d+) error)?/,
   ],
+  // pytest, if a file does not load, or all tests fail in a fixture
+  failedFileLine: /^[= ]*(?:\d+ (?:deselected|warnings?), )*\d+ errors? in [\d.]+s/,
+  deselection: {
+    countLine: /^[= ]*(?:\d+ \w+, )*(\d+) deselected(?:, \d+ [\w ]+)* in [\d.]+s/,
+    runLine: /^[= ]*\d+ \w+(?:, \d+ [\w ]+)* in [\d.]+s/,
+    shardLine: /^(?:\[pytest-split\] )?Running group \d+\/|^Running test group #|^Running \d+ items in this shard/,
+  },
+  // unittest counts methods in `Ran 3 tests`, but subtests in `skipped=4`.
+  passMarksLine: /^(?=[.sxuFE]*[sFE][.sxuFE]*$|.* \.\.\. ok$)(?:.* \.\.)?([.sxuFE]+)(?: ok)?$/,
   // `pytest -qq`
   progressLine: /^([.sxXFERu,-]+) \[ ?\d+%\]$/,
   installed: ['.venv', '.pdm-python', 'poetry.lock'],

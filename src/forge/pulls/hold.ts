@@ -23,6 +23,8 @@ export interface Hold {
   readonly mayDraft: boolean;
   /** Set if the commit has the cause only from earlier commits. A person may have accepted it already. */
   readonly isInherited?: boolean;
+  /** Set for old failures that `/peer merge` can accept. They make no draft, and only turn auto-merge off. */
+  readonly isAcceptable?: boolean;
 }
 
 export interface PastHolds {
@@ -47,10 +49,10 @@ export async function holdPull(
   reviews: Reviews,
   comments: MeshComments,
   { number, body, isDraft, autoMergeBy }: Pick<Pull, 'number' | 'body' | 'isDraft' | 'autoMergeBy'>,
-  { commit, reason, cause, mayDraft, isInherited }: Hold,
+  { commit, reason, cause, mayDraft, isInherited, isAcceptable }: Hold,
 ): Promise<void> {
   const isKnown = cause != null && hasHoldCause(body, cause);
-  if (isInherited && isKnown && autoMergeBy === null) return;
+  if ((isAcceptable || (isInherited && isKnown)) && autoMergeBy === null) return;
   const marker = `${holdMarkerPrefix}${commit}`;
   const [earlier] = (await comments.list(number, marker)).map(parseRecord);
   const wasCutShort = earlier?.switches.includes('drafting') === true;
@@ -62,7 +64,7 @@ export async function holdPull(
     return nullIfRefused(comments.ensure(number, { marker, body: text, isFinal }));
   };
   // If an earlier head had the same cause and this is no draft, somebody has called it ready all the same.
-  const needsDraft = mayDraft && !isDraft && !isFinal && !isKnown;
+  const needsDraft = mayDraft && !isAcceptable && !isDraft && !isFinal && !isKnown;
   if (needsDraft) await record(['drafting'], '');
   // Gitea lets a writer cancel only their own auto-merge, and some plans of GitHub have no drafts. Either step suffices.
   const isDisabled = autoMergeBy !== null && (await nullIfRefused(reviews.disableAutoMerge(number))) !== null;

@@ -14,6 +14,8 @@ export interface VerdictSection {
   readonly verdict: 'passed' | 'failed' | 'unverified' | 'unchecked';
   readonly text: string;
   readonly cause?: HoldCause | null;
+  /** Set if the cause is old failures that make no draft. */
+  readonly isAcceptable?: boolean;
   /** The id of the recheck that the verdict comes from. It replaces an earlier verdict about the same commit. */
   readonly recheck?: string | undefined;
   /** The cost of the whole work, for the description's last line. */
@@ -41,8 +43,11 @@ const unmarkedPattern =
 
 export const hasSection = (body: string): boolean => sectionPattern.test(body);
 
+const acceptableMarker = '<!-- issue-mesh:no-draft -->';
+
+/** Whether the verdict in the description has made the pull request a draft, for this cause. */
 export const hasHoldCause = (body: string, cause: HoldCause): boolean =>
-  /^<!-- issue-mesh:verdict \w+ \w+ (\w+)/m.exec(body)?.[1] === cause;
+  /^<!-- issue-mesh:verdict \w+ \w+ (\w+)/m.exec(body)?.[1] === cause && !body.includes(`\n${acceptableMarker}`);
 
 function listFooter({ commit, text }: VerdictSection): readonly string[] {
   const shortId = commit.slice(0, 7);
@@ -54,6 +59,7 @@ export const formatSection = (section: VerdictSection): string =>
     startOf(section),
     neutralizeForSquash(indentMarkers(withoutWarning(section.text))),
     ...listFooter(section),
+    ...(section.isAcceptable ? [acceptableMarker] : []),
     end,
   ].join('\n\n');
 

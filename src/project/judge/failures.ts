@@ -1,7 +1,7 @@
 import { oneLine } from '../../base/lines.ts';
 import { memoize } from '../../base/memoize.ts';
 import { ecosystems } from '../../ecosystems/table.ts';
-import type { CommandFailure, FailedStep, FailureSummary } from '../results.ts';
+import type { CommandFailure, FailedStep, FailureSummary, StepResult } from '../results.ts';
 import { compareSteps } from '../tally.ts';
 import type { FailureReport } from './verdict.ts';
 
@@ -153,7 +153,23 @@ function findDifference(now: FailureSummary, before: FailureSummary): Difference
     const known = new Set(oldLines);
     return lines.filter((line) => !known.has(line));
   });
-  return added.length === 0 ? { type: 'same' } : { type: 'worse', added };
+  const all = [...new Set([...added, ...listRenumberedLines(now, before)])];
+  return all.length === 0 ? { type: 'same' } : { type: 'worse', added: all };
+}
+
+function listRenumberedLines(
+  { numberedLines }: FailureSummary,
+  { numberedLines: old }: FailureSummary,
+): readonly string[] {
+  return old ? [...(numberedLines ?? [])].flatMap(([key, line]) => (old.has(key) ? [] : line)) : [];
+}
+
+/** If two runs of one commit have other numbers in the names of their failed tests, those are ports or times. */
+export function withoutRandomNumbers(retried: StepResult, first: StepResult | undefined): StepResult {
+  if (retried.type !== 'failed' || first?.type !== 'failed') return retried;
+  const { summary } = retried.failure;
+  if (listRenumberedLines(summary, first.failure.summary).length === 0) return retried;
+  return { ...retried, failure: { ...retried.failure, summary: { ...summary, numberedLines: undefined } } };
 }
 
 /**

@@ -24,7 +24,7 @@ import { listDownloadRows, withBrowserLacks } from './browsers.ts';
 import { listEnvironment } from './environment.ts';
 import { findUncountedTestFiles } from './new-tests.ts';
 import { collectOldFailures, listFailingOnBoth } from './old-failures.ts';
-import { findSkipProblem, withSkippedOwnTests } from './skipped-tests.ts';
+import { countUnrunTests, findSkipProblem, withSkippedOwnTests } from './skipped-tests.ts';
 import { type Judgement, judgeStep } from './step.ts';
 import {
   isLeftToCi,
@@ -73,6 +73,7 @@ export function judge(input: JudgeInput): Verdict {
   const hasDatabase = testJobs.some(({ id }) => change[id]?.services.some(({ type }) => type === 'running'));
   const oldFailure = suites.find(({ hold }) => hold?.problem === verdict.problem)?.hold?.failures[0];
   const testCounts = toTestCounts(suites, input);
+  const unrunTests = countUnrunTests(suites, input);
   const detailed: Verdict = {
     ...verdict,
     ...(uncounted && { uncountedTestFiles: uncounted.paths }),
@@ -80,6 +81,7 @@ export function judge(input: JudgeInput): Verdict {
     checks: withoutRepeats(checks),
     ...collectBlockedHosts(input),
     ...(testCounts && { testCounts }),
+    ...(unrunTests > 0 && { unrunTests }),
     ...(environment.length > 0 && { environment }),
     ...(hasDatabase && { hasEmptyDatabase: true }),
   };
@@ -193,7 +195,7 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   if (unfinished !== undefined)
     return createVerdict('not-run', { problem: { code: 'too-slow', subject: toProblemSubject(unfinished.name) } });
   const unrun = judgeUnrunFiles(input);
-  const problem = unrun.problem === null ? findSkipProblem(suites) : undefined;
+  const problem = unrun.problem === null ? findSkipProblem(suites, input) : undefined;
   const leftRuns = suites.flatMap(({ suite, strategy }) =>
     strategy === suite.primaryStrategy ? [] : suite.fallbackStrategy.filter((run) => isLeftToCi(run, input)),
   );

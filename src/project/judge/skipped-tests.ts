@@ -1,28 +1,37 @@
 /**
- * Tests that need a GPU, Docker or a key usually skip themselves. If that happens to all tests of a change, the suite passes
- * whatever the change does. So such a pass verifies nothing, although it has found no fault either.
+ * Tests that need a GPU, Docker or a key usually skip themselves, or the test command deselects them. If that happens to a test of
+ * the change, people get a warning. If it happens to all, the suite passes whatever the change does, and so verifies nothing.
  */
 import type { CheckProblem } from '../../protocol/check-causes.ts';
 import { formatWithFolder, stepIdsOf, type TestRun, usualStrategyOf } from '../pipeline.ts';
 import { failsTests, hasPassed, runsTests, type StepResult, stepsOf } from '../results.ts';
-import { compareCounts, countsOf, isNoGain, passesAnyTest, tallyOf } from '../tally.ts';
+import {
+  areEqual,
+  compareCounts,
+  countsOf,
+  gainsAtLeast,
+  isNoGain,
+  leavesTestsUnrun,
+  passesAnyTest,
+  tallyOf,
+} from '../tally.ts';
 import type { SuiteInput, SuiteJudgement } from './suite.ts';
 import { toProblemSubject } from './verdict.ts';
 
 const cause = { code: 'own-tests-skipped', subject: '' } as const;
 
 /** Whether the runs of only the changed test files have skipped all. A module that skips at import counts as one test. */
-function skipsChangedFiles(strategy: readonly TestRun[], { change }: SuiteInput): boolean {
+export function skipsChangedFiles(strategy: readonly TestRun[], { change }: SuiteInput): boolean {
   const runs = stepsOf(strategy, change)
     .filter(runsTests)
     .map(({ narrowRun }) => narrowRun);
-  return runs.some((run) => run?.tests?.skipped) && runs.every((run) => run && !passesAnyTest(run) && !failsTests(run));
+  return runs.some(leavesTestsUnrun) && runs.every((run) => run && !passesAnyTest(run) && !failsTests(run));
 }
 
-/** Whether no more tests pass than on the base commit, and either more are skipped, or all of the changed test files. */
+/** Whether more tests are skipped or deselected than on the base commit, or else all tests of the changed files. */
 export function skipsNewTests(strategy: readonly TestRun[], input: SuiteInput): boolean {
-  const { reported, skipped } = tallyOf(strategy, input);
-  return isNoGain(reported) && (skipped === 'more' || skipsChangedFiles(strategy, input));
+  const { reported, unrun } = tallyOf(strategy, input);
+  return unrun === 'more' || (isNoGain(reported) && skipsChangedFiles(strategy, input));
 }
 
 /**
@@ -42,28 +51,45 @@ export function listOtherTestRuns(strategy: readonly TestRun[], { pipeline, chan
   );
 }
 
-function skipsOwnTests(strategy: readonly TestRun[], input: SuiteInput): boolean {
-  const ownCounts = countsOf(stepsOf(strategy, input.change));
+/** Whether the `other` run has run the tests that `strategy` has left out. */
+function hasRunThem(other: TestRun, strategy: readonly TestRun[], input: SuiteInput): boolean {
+  const [own, tally] = [tallyOf(strategy, input), tallyOf([other], input)];
+  const steps = stepsOf([other], input.change);
+  const againstOwn = compareCounts(countsOf(stepsOf(strategy, input.change)), countsOf(steps));
+  if (tally.skipped === 'more' || areEqual(againstOwn)) return false;
+  if (tally.reported === 'more') return gainsAtLeast(tally, own.newUnrunCount);
   // An edited test adds to no count. Without a narrow run, only fewer skipped tests speak for the other job.
-  const runsEditedTests = (step: StepResult): boolean =>
-    step.narrowRun ? passesAnyTest(step.narrowRun) : compareCounts(ownCounts, [step.tests]).skipped === 'fewer';
-  const hasRunThem = (run: TestRun): boolean => {
-    const { skipped, reported } = tallyOf([run], input);
-    if (skipped === 'more') return false;
-    if (reported === 'more') return true;
-    return tallyOf(strategy, input).skipped !== 'more' && stepsOf([run], input.change).some(runsEditedTests);
-  };
-  return skipsNewTests(strategy, input) && !listOtherTestRuns(strategy, input).some(hasRunThem);
+  const runsEditedTests = ({ narrowRun }: StepResult) =>
+    narrowRun ? passesAnyTest(narrowRun) : againstOwn.unrun === 'fewer';
+  return own.unrun !== 'more' && steps.some(runsEditedTests);
 }
 
-/** Marks the row of a suite that has passed without the change's own tests. */
+function skipsOwnTests({ strategy, rows: [row], hasPassed }: SuiteJudgement, input: SuiteInput): boolean {
+  if (!(hasPassed || row?.result === 'fails-on-base') || !skipsNewTests(strategy, input)) return false;
+  return !listOtherTestRuns(strategy, input).some((other) => hasRunThem(other, strategy, input));
+}
+
+/** Marks the row of a suite that has not run tests of the change. Old failures keep their own cause, and get a second row. */
 export function withSkippedOwnTests(judgement: SuiteJudgement, input: SuiteInput): SuiteJudgement {
   const [row, ...others] = judgement.rows;
-  if (row === undefined || !judgement.hasPassed || !skipsOwnTests(judgement.strategy, input)) return judgement;
-  return { ...judgement, rows: [{ ...row, cause }, ...others] };
+  if (row === undefined || !skipsOwnTests(judgement, input)) return judgement;
+  const skippedRow = { name: `${row.name} (skipped tests)`, folder: row.folder, result: 'not-run', cause } as const;
+  return { ...judgement, rows: judgement.hasPassed ? [{ ...row, cause }, ...others] : [row, skippedRow, ...others] };
 }
 
-export function findSkipProblem(suites: readonly SuiteJudgement[]): CheckProblem | undefined {
-  const row = suites.flatMap(({ rows }) => rows).find((one) => one.cause?.code === cause.code);
+const listSkipping = (suites: readonly SuiteJudgement[]) =>
+  suites.filter(({ rows }) => rows.some((row) => row.cause === cause));
+
+export const countUnrunTests = (suites: readonly SuiteJudgement[], input: SuiteInput): number =>
+  tallyOf(
+    listSkipping(suites).flatMap(({ strategy }) => strategy),
+    input,
+  ).newUnrunCount;
+
+/** Such a suite still verifies the change if more tests pass, or if the proof shows that an edited test has run. */
+export function findSkipProblem(suites: readonly SuiteJudgement[], input: SuiteInput): CheckProblem | undefined {
+  const verifiesNothing = ({ suite, strategy }: SuiteJudgement): boolean =>
+    isNoGain(tallyOf(strategy, input).reported) && !input.provenSuiteIds?.includes(suite.id);
+  const row = listSkipping(suites).find(verifiesNothing)?.rows[0];
   return row && { ...cause, subject: toProblemSubject(formatWithFolder(row.name, row.folder)) };
 }

@@ -45,6 +45,8 @@ export interface SuiteInput extends Comparison, TallyInput {
   readonly addedTestFiles: readonly string[];
   readonly deletedTestFiles: readonly string[];
   readonly changedPaths: readonly string[];
+  /** The suites in which the proof fails a test, and skips no fewer than the change does. */
+  readonly provenSuiteIds?: readonly string[] | undefined;
 }
 
 export interface SuiteJudgement {
@@ -402,11 +404,14 @@ export function toTestCounts(suites: readonly SuiteJudgement[], input: SuiteInpu
 
 /**
  * Whether a strategy that prints its count when it passes has stopped doing so. It may have another reporter now, or
- * run nothing. A failed run on the starting commit shows nothing: some tools print only what fails.
+ * run nothing. A failed run on the starting commit shows nothing: some tools print only what fails. Behind a pipe,
+ * however, the exit code is always 0, and the count is all that there is.
  */
 export const hasLostCount = (strategy: readonly TestRun[], input: SuiteInput): boolean =>
   stepsOf(strategy, input.change).every(({ tests }) => tests === null) &&
-  stepsOf(strategy, input.start).every(hasPassed) &&
+  stepsOf(strategy, input.start).every((step) =>
+    step.type === 'failed' ? step.failure.exitCode === 0 : hasPassed(step),
+  ) &&
   Boolean(tallyOf(strategy, input).before.passed);
 
 /** Skipped is not passed: every job of the project that has a service must have passed here, with all that CI gives it. */

@@ -1,6 +1,6 @@
 /** What one job still needs: its run on the change, the comparison with the base commit, and a retry. */
 import { listFailedDownloads } from '../judge/browsers.ts';
-import { compareSummaries } from '../judge/failures.ts';
+import { compareSummaries, withoutRandomNumbers } from '../judge/failures.ts';
 import { commandNotFoundCode, findFailedService, isBlamed, isFailedDownload } from '../judge/step.ts';
 import { chooseStrategy, findNeededRuns, type SuiteInput } from '../judge/suite.ts';
 import { dependencyJobsOf, hasOwnTime, type Job, type Step, stepIdsOf, stepsThrough } from '../pipeline.ts';
@@ -17,6 +17,7 @@ import {
 import { allowanceMsOf, hangFactor, hangs, hasTimeFor, isKnownTooSlow, tooSlow } from './allowance.ts';
 import { type CutOffFailure, hadCutOffFailure, listCutOffFailures } from './cut-off.ts';
 import { isLintOrBuild, keepCommands, mergeResults, narrowJob, toRunnableIds, withoutTests } from './job-parts.ts';
+import { hasFailedAlone } from './same-failures.ts';
 import { findEnded, listEnded, type PlanInput, type PlannedJob, type PlanState, toKey } from './state.ts';
 
 /** The steps that decide, as far as the results so far tell. */
@@ -70,7 +71,14 @@ export function collectResult(job: Job, input: PlanInput): JobResult | undefined
     const result = results[job.id];
     if (result === undefined || isRetryWithoutInstall(run, result) || needsTests(run, results, input)) continue;
     const isCutOff = result.cause !== null && !hangs(job, result, restMs, input);
-    const steps = result.steps.filter((step) => !(isCutOff && isTimeout(step)) || run.testIds.includes(step.id));
+    const steps = result.steps
+      .filter((step) => !(isCutOff && isTimeout(step)) || run.testIds.includes(step.id))
+      .map((step) =>
+        withoutRandomNumbers(
+          step,
+          collected?.steps.find(({ id }) => id === step.id),
+        ),
+      );
     const lacksRest = run.restMs === 0 && stepsThrough(run.part, run.testIds).length < run.part.steps.length;
     collected = mergeResults(collected, { ...result, steps, cause: lacksRest ? tooSlow : result.cause });
   }
@@ -168,18 +176,18 @@ function planComparison(changedJob: Job, testIds: readonly string[], state: Plan
 
 /** Retries each failed step once. Does not retry a step whose install failed or that timed out, because it would fail again. */
 function planRetry(job: Job, testIds: readonly string[], state: PlanState): PlannedJob | null {
-  const { change, hasOverlapped } = state;
+  const { change } = state;
   const replacedIds = stepIdsOf(
     state.pipeline.suites.flatMap((suite) =>
       chooseStrategy(suite, state) === suite.primaryStrategy ? [] : suite.primaryStrategy,
     ),
   );
   // Tests that compete for the cores can fail on both commits. That no longer matters once CI's own jobs have passed.
-  const wasCrowded = ({ id, tests }: StepResult) =>
-    hasOverlapped && testIds.includes(id) && tests?.failed && !replacedIds.includes(id);
+  const mayLackCores = (step: StepResult) =>
+    step.tests?.failed && testIds.includes(step.id) && !replacedIds.includes(step.id) && !hasFailedAlone(step, state);
   const failed = (change[job.id]?.steps ?? [])
     .filter((step) => step.type === 'failed' && !lacksInstall(step) && !isTimeout(step))
-    .filter((step) => isBlamed(step, state) || wasCrowded(step));
+    .filter((step) => isBlamed(step, state) || mayLackCores(step));
   const cutOff = listCutOffSteps(job, 'needs-retry', change[job.id], state);
   const failedIds = toRunnableIds([...failed, ...cutOff]);
   const retriedIds = listEnded(state, job, 'retry').flatMap(({ run, results }) =>

@@ -7,7 +7,16 @@
  * proof, and the proof has the code for that of the old tests. That spares two builds.
  */
 import { stepIdsOf } from '../pipeline.ts';
-import { failsTests, findStep, hasPassed, isTimeout, lacksInstall, type Results, type StepResult } from '../results.ts';
+import {
+  failsTests,
+  findStep,
+  hasPassed,
+  isTimeout,
+  lacksInstall,
+  mapSteps,
+  type Results,
+  type StepResult,
+} from '../results.ts';
 import { isNarrowRunSmall, passesAnyTest, replaceChangedFiles } from '../tally.ts';
 import { findEnded, type PlannedStrategy, type PlanState, type Run, toKey } from './state.ts';
 
@@ -98,8 +107,5 @@ export function findWholeResults(run: PlannedStrategy, state: PlanState): Result
   const results = findEnded(state, run)?.results;
   const toWhole = (step: StepResult) =>
     run.narrowIds?.includes(step.id) ? widen(step, findStep(state.change, step.id)) : step;
-  return (
-    results &&
-    Object.fromEntries(Object.entries(results).map(([id, job]) => [id, { ...job, steps: job.steps.map(toWhole) }]))
-  );
+  return results && mapSteps(results, toWhole);
 }

@@ -4,7 +4,8 @@ import { chooseStrategies, chooseStrategy, findNeededRuns } from '../judge/suite
 import type { Verdict } from '../judge/verdict.ts';
 import { isUnaffectedBy, type Suite, stepIdsOf, type TestRun, usualStrategyOf } from '../pipeline.ts';
 import { listEditedPaths } from '../read/test-edits.ts';
-import { failsTests, hasPassed, type StepResult, stepsOf } from '../results.ts';
+import { failsTests, hasPassed, type Results, type StepResult, stepsOf } from '../results.ts';
+import { deriveOldTests, tallyOldTests } from '../tally.ts';
 import { withoutFailedInstalls } from './job-parts.ts';
 import { chooseWidth, findWholeResults } from './narrow-runs.ts';
 import { findEnded, type PlannedStrategy, type PlanState, toKey } from './state.ts';
@@ -70,20 +71,39 @@ export function planOldTestsRetry(state: PlanState): readonly PlannedStrategy[] 
 }
 
 /** Only a retry that passes undoes a failure. One without a result does not. */
-function judgeRuns(run: PlannedStrategy, state: PlanState) {
+function findFinalResults(run: PlannedStrategy, state: PlanState): Results {
   const results = findWholeResults(run, state) ?? {};
   const [retry] = planOldTestsRetry(state);
   const retried = (retry && findEnded(state, retry)?.results) ?? {};
   const wasFlaky = retry?.strategy.every((one) => judgeOldTests([one], retried, state).result === 'pass');
-  return judgeOldTests(run.strategy, wasFlaky ? { ...results, ...retried } : results, state);
+  return wasFlaky ? { ...results, ...retried } : results;
 }
 
-export function withOldTests(verdict: Verdict, state: PlanState): Verdict {
-  if (!needsOldTests(state)) return verdict;
-  const [run] = planOldTests(state);
-  const found = run ? judgeRuns(run, state) : noResult;
-  const isWhole = run?.strategy.length === chooseOldStrategies(state).length;
-  const outcome = found.result === 'pass' && !isWhole ? noResult : found;
-  const judged = { ...verdict, oldTests: { ...outcome, paths: listEditedPaths(state.edits) } };
-  return state.edits.editsTestSettings ? requireCount(judged, state) : judged;
+/**
+ * Returns how many old tests no longer run although none fails, and the steps that have counted them. New tests would hide that
+ * in the total. `own` has the commands of the old tests, and `state` those that have run on the change.
+ */
+export function findLostOldTests(own: PlanState, state: PlanState) {
+  const [run] = planOldTests(own);
+  const strategy = run?.strategy ?? chooseStrategies(state);
+  const old = run ? findFinalResults(run, own) : deriveOldTests(state.change);
+  const isExplained = needsOldTests(own) && judgeOldTests(strategy, old, own).result !== 'pass';
+  const { lostCount } = tallyOldTests(strategy, state, old);
+  return lostCount === 0 || isExplained ? null : { lostCount, stepIds: stepIdsOf(strategy) };
+}
+
+export function withOldTests(verdict: Verdict, own: PlanState, state: PlanState): Verdict {
+  const paths = listEditedPaths(own.edits);
+  const lost = verdict.problem?.code === 'removed' ? null : findLostOldTests(own, state);
+  if (lost) return { ...verdict, oldTests: { ...noResult, paths, lostCount: lost.lostCount } };
+  if (!needsOldTests(own)) return verdict;
+  const [run] = planOldTests(own);
+  const found = run ? judgeOldTests(run.strategy, findFinalResults(run, own), own) : noResult;
+  const hasAllJobs = run?.strategy.length === chooseOldStrategies(own).length;
+  const outcome = found.result === 'pass' && !hasAllJobs ? noResult : found;
+  const judged = {
+    ...verdict,
+    oldTests: { ...outcome, paths, ...(run?.narrowIds?.length && { isNarrow: true as const }) },
+  };
+  return own.edits.editsTestSettings ? requireCount(judged, own) : judged;
 }

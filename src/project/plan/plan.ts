@@ -25,17 +25,20 @@
  */
 import { judge } from '../judge/judge.ts';
 import { withCheckErrors } from '../judge/retest.ts';
+import { skipsChangedFiles } from '../judge/skipped-tests.ts';
 import { isBlamed } from '../judge/step.ts';
-import { chooseStrategy } from '../judge/suite.ts';
+import { chooseStrategies, chooseStrategy } from '../judge/suite.ts';
 import { isChangeAtFault, type Verdict } from '../judge/verdict.ts';
 import type { Job, Suite } from '../pipeline.ts';
-import { createEmptyResult, type JobResult, lacksInstall, type Results, stepsOf } from '../results.ts';
+import { listEditedPaths } from '../read/test-edits.ts';
+import { createEmptyResult, findStep, type JobResult, lacksInstall, type Results, stepsOf } from '../results.ts';
 import { orderJobs, tooSlow } from './allowance.ts';
 import { planCounts } from './counts.ts';
 import { collectResult, hasAnyStep, listTestIds, planBrowserComparisons, planJobs } from './jobs.ts';
 import { withControls } from './narrow-runs.ts';
-import { planOldTests, planOldTestsRetry, withOldTests } from './old-tests.ts';
+import { findLostOldTests, planOldTests, planOldTestsRetry, withOldTests } from './old-tests.ts';
 import { planProof } from './proof.ts';
+import { withSameFailures } from './same-failures.ts';
 import { listStandIns, listUnmeasuredIds, withOwnResults, withStandIns } from './stand-ins.ts';
 import { findEnded, type PlanInput, type PlanState, type Run } from './state.ts';
 
@@ -50,11 +53,13 @@ export function planRuns(input: PlanInput): readonly Run[] {
 
   const verdict = judge(state);
   const own = withOwnResults(written, standIns);
-  const { runs: proofRuns = [] } = planProof(own, testRuns.length > 0 || haveTestsPassed(verdict));
+  const { runs: proofRuns = [] } = planProof(own, testRuns.length > 0 || mayBeProven(verdict, own));
+  // A remembered count may be outdated.
+  const recountedIds = findLostOldTests(own, state)?.stepIds.filter((id) => !findStep(state.start, id)) ?? [];
   return [
     ...testRuns,
     ...planJobs(checks, state),
-    ...planCounts(state, listUnmeasuredIds(written)),
+    ...planCounts(state, [...listUnmeasuredIds(written), ...recountedIds]),
     ...(isChangeAtFault(verdict) ? [] : withControls([...planOldTests(own), ...proofRuns], own)),
     ...planJobs(repeats, state),
     ...planBrowserComparisons(state),
@@ -70,16 +75,27 @@ export function conclude(input: PlanInput): { readonly verdict: Verdict; readonl
   const state = withFinalResults(withStandIns(written, standIns));
   const { pipeline, change, edits } = state;
   const failedSuiteIds = pipeline.suites.filter((suite) => hasFailedTest(suite, state)).map(({ id }) => id);
-  const judged = { ...withCheckErrors(judge(state), pipeline, change), lintSettings: edits.lintSettings };
+  const own = withOwnResults(written, standIns);
+  const { provenSuiteIds } = planProof(own, true);
+  const judged = {
+    ...withCheckErrors(judge({ ...state, provenSuiteIds }), pipeline, change),
+    lintSettings: edits.lintSettings,
+  };
   if (isChangeAtFault(judged)) return { verdict: judged, failedSuiteIds };
 
-  const own = withOwnResults(written, standIns);
-  const verdict = withOldTests(judged, own);
-  const { runs: _, ...proof } = planProof(own, haveTestsPassed(verdict));
+  const verdict = withOldTests(judged, own, state);
+  const { runs: _, provenSuiteIds: __, ...proof } = planProof(own, haveTestsPassed(verdict));
   return { verdict: { ...verdict, ...proof }, failedSuiteIds };
 }
 
 const haveTestsPassed = ({ type, untestedPaths }: Verdict): boolean => type === 'passed' || untestedPaths !== undefined;
+
+/** An edited test adds to no count. So beside a new skipped test, only the proof can show that the edited one has run. */
+const mayBeProven = (verdict: Verdict, state: PlanState): boolean =>
+  haveTestsPassed(verdict) ||
+  (verdict.problem?.code === 'own-tests-skipped' &&
+    listEditedPaths(state.edits).length > 0 &&
+    !skipsChangedFiles(chooseStrategies(state), state));
 
 function toResults(jobs: readonly Job[], resultOf: (job: Job) => JobResult | undefined): Results {
   return Object.fromEntries(jobs.map((job) => [job.id, resultOf(job)]).filter(([, result]) => result));
@@ -87,9 +103,11 @@ function toResults(jobs: readonly Job[], resultOf: (job: Job) => JobResult | und
 
 function toState(input: PlanInput): PlanState {
   const { pipeline, basePipeline, edits } = input;
+  const change = toResults(orderJobs(pipeline, input), (job) => collectResult(job, input));
   return {
     ...input,
-    change: toResults(orderJobs(pipeline, input), (job) => collectResult(job, input)),
+    change,
+    start: withSameFailures(input.start, change),
     startTools: basePipeline.tools,
     deletesTestFiles: edits.deletesTestFiles,
     addedTestFiles: edits.addedTestFiles,

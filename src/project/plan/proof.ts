@@ -1,11 +1,11 @@
-/** Whether the change's tests would have caught what it fixes. It is told to reviewers, and never decides anything. */
+/** Whether the change's tests would have caught what it fixes. It is told to reviewers, and never counts against a change. */
 import { basename } from 'node:path';
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
 import { isChangeLog } from '../../git/workspace/merging/change-log.ts';
 import { isDocument } from '../../git/workspace/review-order.ts';
 import { describeFirstError } from '../judge/failures.ts';
 import { isOwnFailure } from '../judge/old-tests.ts';
-import { chooseStrategies } from '../judge/suite.ts';
+import { chooseStrategies, chooseStrategy, type SuiteInput } from '../judge/suite.ts';
 import type { Verdict } from '../judge/verdict.ts';
 import { isUnaffectedBy, jobsOf, stepIdsOf } from '../pipeline.ts';
 import { findStep, isTimeout, type Results, type StepResult, stepsOf } from '../results.ts';
@@ -27,7 +27,7 @@ import { type PlanState, type Run, toKey } from './state.ts';
 /** The proof sets up a working copy and runs the tests, and failing tests often wait for a timeout. */
 const proofAllowances = 3;
 
-type Finding = Pick<Verdict, 'proof' | 'whyNoProof' | 'proofError' | 'addsTests'>;
+type Finding = Pick<Verdict, 'proof' | 'whyNoProof' | 'proofError' | 'addsTests'> & Pick<SuiteInput, 'provenSuiteIds'>;
 
 const listKeptTestPaths = ({ changedPaths, deletedTestFiles }: PlanState): readonly string[] =>
   changedPaths.filter((path) => isTestFile(path) && !deletedTestFiles.includes(path));
@@ -79,7 +79,11 @@ export function planProof(whole: PlanState, mayPass: boolean): Finding & { reado
   // An old test may be the one that fails. A count is remembered only for tests that have passed on the same files.
   const unknownIds = testIds.filter((id) => baseEndings[id] === undefined && !(id in state.counts));
   const proofError = describeFirstError(failed.failure);
-  if (unknownIds.length === 0) return { proof: 'fails-without', ...(proofError && { proofError }) };
+  const hasFailedTest = Boolean(failed.tests?.failed) && keepsUnrunTests(failed, state);
+  const provenSuiteIds = state.pipeline.suites
+    .filter((suite) => hasFailedTest && stepIdsOf(chooseStrategy(suite, state)).includes(failed.id))
+    .map(({ id }) => id);
+  if (unknownIds.length === 0) return { proof: 'fails-without', provenSuiteIds, ...(proofError && { proofError }) };
   const jobs = jobsOf(basePipeline, strategy).filter((job) => hasAnyStep(job, unknownIds));
   return { whyNoProof: 'not-run', runs: jobs.map((job) => toCount(job, unknownIds)) };
 }

@@ -60,6 +60,8 @@ export interface EndedRun {
   readonly testsMs: number;
   /** Null if no step after the tests has started. */
   readonly restMs: number | null;
+  /** Whether it has competed with another run for the cores. */
+  readonly hasOverlapped?: boolean;
 }
 
 /** What this PC remembers of a job. */
@@ -95,8 +97,6 @@ export interface PlanInput extends BaseFacts, Pick<JudgeInput, 'pipeline' | 'cha
   /** Set if the task has its own test command, which is expected to fail before the change. */
   readonly mustPass: boolean;
   readonly history: readonly EndedRun[];
-  /** Whether runs have competed for the cores. */
-  readonly hasOverlapped: boolean;
 }
 
 /** The input, with the results that its history adds up to. */

@@ -50,6 +50,7 @@ const countSchema = z.object({
   ecosystems: z.array(z.string()).readonly(),
   passed: z.int().nullable(),
   skipped: z.int().optional(),
+  deselected: z.int().optional(),
   silentFiles: z.array(z.string()).readonly().optional(),
 });
 const countsSchema = z.object({ atMs: z.number(), byStep: z.record(z.string(), countSchema.nullable()) });

@@ -6,7 +6,7 @@ export interface ScheduledTask {
   readonly slot: string;
   /** Whether it runs alone. The running tasks are then stopped, and start again in their turn. */
   readonly isExclusive: boolean;
-  readonly run: (signal: AbortSignal, isBeside: boolean) => Promise<void>;
+  readonly run: (signal: AbortSignal) => Promise<void>;
 }
 
 const sampleMs = 200;
@@ -31,7 +31,7 @@ export async function schedule(request: ScheduleRequest): Promise<void> {
   const listEnds = () => [...running.values()].map(({ done }) => done);
   const start = ({ slot, run }: ScheduledTask): void => {
     const controller = new AbortController();
-    const done = run(AbortSignal.any([signal, controller.signal]), running.size > 0)
+    const done = run(AbortSignal.any([signal, controller.signal]))
       .catch((error: unknown) => controller.signal.aborted || errors.push(error))
       .then(() => running.delete(slot));
     running.set(slot, { controller, done });

@@ -121,7 +121,8 @@ class Verification {
   /** By job id, its last result on the change, if the base commit could excuse a failure in it. */
   readonly #failures = new Map<string, JobResult>();
   #isInstalled = false;
-  #hasOverlapped = false;
+  /** The runs that are under way. */
+  readonly #running = new Set<{ hasOverlapped: boolean }>();
 
   constructor(request: VerifyRequest, oldTests: Target | null, narrowSteps: NarrowSteps, runner: Runner) {
     this.#narrowSteps = narrowSteps;
@@ -166,7 +167,6 @@ class Verification {
       mustPass,
       failedSuiteIds: [...failedSuiteIds],
       history: this.#history,
-      hasOverlapped: this.#hasOverlapped,
     };
   }
 
@@ -175,7 +175,7 @@ class Verification {
       // A comparison waits for a count of the same job, whose results may serve it.
       slot: 'job' in run ? `${isOnBase(run) ? 'base' : 'change'} ${run.job.id}` : run.type,
       isExclusive: 'job' in run ? run.type === 'retry' : run.isRetry === true,
-      run: async (signal, isBeside) => {
+      run: async (signal) => {
         const { rehearsal, onNotice } = this.#request;
         // The plan is asked again afterwards, and has the base commit's result by then, or asks for it once more.
         if (rehearsal?.isRunning && isOnBase(run)) {
@@ -185,11 +185,21 @@ class Verification {
         }
         // The baseline run may have ended since the plan was made, while this run waited for an idle core.
         if (isOnBase(run) && planRuns(this.#input).every(({ key }) => key !== run.key)) return;
-        this.#hasOverlapped ||= isBeside || rehearsal?.isRunning === true;
-        const deadline = { ...this.#request.deadline, signal };
-        this.#history.push(await ('job' in run ? this.#runJob(run, deadline) : this.#runStrategy(run, deadline)));
+        await this.#perform(run, { ...this.#request.deadline, signal });
       },
     };
+  }
+
+  async #perform(run: Run, deadline: Deadline): Promise<void> {
+    const load = { hasOverlapped: this.#request.rehearsal?.isRunning === true };
+    this.#running.add(load);
+    if (this.#running.size > 1) for (const one of this.#running) one.hasOverlapped = true;
+    try {
+      const ended = await ('job' in run ? this.#runJob(run, deadline) : this.#runStrategy(run, deadline));
+      this.#history.push({ ...ended, ...load });
+    } finally {
+      this.#running.delete(load);
+    }
   }
 
   async #runJob(run: PlannedJob, deadline: Deadline): Promise<EndedRun> {

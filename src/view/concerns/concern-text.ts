@@ -6,7 +6,7 @@ import { pluralize } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import type { NameList, OmissionKind } from '../../protocol/result-details.ts';
 import type { ResultFacts } from '../../protocol/result-facts.ts';
-import { addsNoFailure, findHoldCause } from '../../protocol/watching/merging.ts';
+import { addsNoFailure, classifyResult, findHoldCause } from '../../protocol/watching/merging.ts';
 import type { TaskJson } from '../task-json.ts';
 import type { Objection } from './objections.ts';
 
@@ -55,7 +55,9 @@ export function describeOldFailures(head: ResultFindings): string {
 }
 
 export function describeEditedTests({ oldTests, details }: ResultFindings): string {
-  const { editedTestFiles: files, failingOldTests: tests } = details ?? {};
+  const { editedTestFiles: files, failingOldTests: tests, lostOldTests: lost } = details ?? {};
+  if (lost !== undefined)
+    return `${pluralize(lost, 'old test')} no longer ${lost === 1 ? 'runs' : 'run'} on the new code, although no fewer tests pass in total.`;
   const edit = `Existing tests have changed${files ? ` in ${formatNames(files)}` : ''}.`;
   if (oldTests === 'fail')
     return `${edit} Their old versions do not pass on the new code${tests ? `: ${formatNames(tests)}` : ''}.`;
@@ -84,7 +86,14 @@ export function describeOverruled(results: readonly ResultFindings[]): string {
     .join(' ');
 }
 
-export const skippedTestsText = 'Tests of this change were skipped, and no more tests pass than without the change.';
+export function describeSkippedTests(head: ResultFindings): string {
+  const count = head.details?.unrunTests;
+  const subject = count === 1 ? '1 more test is' : `${count} more tests are`;
+  const fact = count
+    ? `${subject} skipped or deselected than without this change`
+    : 'Tests of this change were skipped';
+  return classifyResult(head) === 'skipped' ? `${fact}, and no more tests pass.` : `${fact}.`;
+}
 
 export const untestedText = 'The mesh could not run the tests, and no CI has tested the change.';
 

@@ -21,9 +21,9 @@ import {
   describeOldFailures,
   describeOverruled,
   describeRemovedTests,
+  describeSkippedTests,
   listNoteTexts,
   type ResultFindings,
-  skippedTestsText,
   untestedText,
 } from './concern-text.ts';
 import type { Objection } from './objections.ts';
@@ -76,7 +76,7 @@ export function listConcerns(input: ConcernInput): readonly Concern[] {
     ['open-objection', isContested && describeObjections(objections)],
     ['request-ignored', describeOverruled(results)],
     ['removed-tests', removesTests && describeRemovedTests(head)],
-    ['own-tests-skipped', head && skipsOwnTests(head) && skippedTestsText],
+    ['own-tests-skipped', head && skipsOwnTests(head) && describeSkippedTests(head)],
     ['work-left-out', incomplete.length > 0 && describeLeftOut(incomplete)],
     ['edited-tests', withOldTests && needsApproval(withOldTests.oldTests) && describeEditedTests(withOldTests)],
     ['old-failures', head && hasOldFailures(head) && describeOldFailures(head)],
@@ -93,11 +93,15 @@ export function listConcerns(input: ConcernInput): readonly Concern[] {
 export const hasConcern = (concerns: readonly Concern[], key: Concern['key']): boolean =>
   concerns.some((concern) => concern.key === key);
 
-/** Returns the warning that has made the mesh's pull request a draft, if `/peer merge` can end that draft. */
+/** Returns the warning that holds the pull request back, if `/peer merge` can accept it. */
 export const findAcceptableHold = (concerns: readonly Concern[]): Concern | undefined =>
   hasConcern(concerns, 'tests-failed')
     ? undefined
     : concerns.find(({ key }) => key === 'removed-tests' || key === 'old-failures');
+
+/** Whether that warning is about old failures, which make no draft. */
+export const hasAcceptableFailures = (concerns: readonly Concern[]): boolean =>
+  findAcceptableHold(concerns)?.key === 'old-failures';
 
 const verdictKeys: readonly Concern['key'][] = [
   'tests-failed',
@@ -111,6 +115,15 @@ const verdictKeys: readonly Concern['key'][] = [
 /** Whether the concern says why the commit is not verified. On the forge, the verdict's headline says that. */
 export const explainsVerdict = ({ key }: Concern): boolean => verdictKeys.includes(key);
 
-/** Returns the texts for the warning at the top of a pull request. Files that are left out have a section below. */
-export const listAlertTexts = (concerns: readonly Concern[]): readonly string[] =>
-  concerns.flatMap((concern) => (explainsVerdict(concern) || concern.key === 'files-left-out' ? [] : concern.text));
+/**
+ * Returns the texts for the warning at the top of a pull request. Files that are left out have a section below. The headline
+ * names skipped tests only if they are the reason why `head` is not verified.
+ */
+export function listAlertTexts(
+  concerns: readonly Concern[],
+  head: ResultFindings | null | undefined,
+): readonly string[] {
+  const isInHeadline = (concern: Concern): boolean =>
+    concern.key === 'own-tests-skipped' ? classifyResult(head) === 'skipped' : explainsVerdict(concern);
+  return concerns.flatMap((concern) => (isInHeadline(concern) || concern.key === 'files-left-out' ? [] : concern.text));
+}

@@ -1,4 +1,4 @@
-import { parsePullKey } from '../../protocol/values/task-key.ts';
+import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import { classifyResult, isChangeBlamed } from '../../protocol/watching/merging.ts';
 import type { TaskJson } from '../task-json.ts';
 import { isFixedBy, isFixedDespiteSkips } from './fixed-checks.ts';
@@ -27,6 +27,10 @@ const blamesChange = (step: TaskJson): boolean => isChangeBlamed(classifyResult(
 
 const isFixedOnHead = (step: TaskJson, { head, steps }: History): boolean =>
   isFixedBy(step, head?.checkedBy ?? null, steps.filter(hasRunChecks));
+
+/** Whether the last commit of an agent has had old failures. Otherwise, only a recheck has found that the base branch is broken. */
+export const wasPublishedWithOldFailures = (steps: readonly TaskJson[]): boolean =>
+  holdCauseOf(steps.findLast((step) => hasRunChecks(step) && !isRecheck(step))) === 'base';
 
 export const removedTestsOf = (step: TaskJson | null | undefined): number => step?.result?.removedTests ?? 0;
 

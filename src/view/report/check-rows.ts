@@ -24,6 +24,7 @@ export interface CheckFacts extends ProofFacts {
   readonly failedTests?: { readonly count: number; readonly name: string | null } | undefined;
   readonly oldFailures?: OldFailures | undefined;
   readonly oldTests?: OldTestResult | undefined;
+  readonly haveAllOldTestsRun?: boolean;
   readonly hasEmptyDatabase?: boolean | undefined;
   readonly notableChanges?: NotableChanges | undefined;
 }
@@ -47,7 +48,7 @@ export function listCheckRows(facts: CheckFacts, quote = (name: string) => name)
       failedTests && !oldFailures && failedTestsText(failedTests.count, failedTests.name && quote(failedTests.name)),
       'act',
     ),
-    ...evidence('old tests', oldTests === 'pass' && oldTestsPassText),
+    ...evidence('old tests', oldTests === 'pass' && oldTestsPassText(facts.haveAllOldTestsRun)),
     ...evidence('proof', proofText(facts), proof === 'passes-without' ? 'warn' : 'plain'),
     ...evidence('data', hasEmptyDatabase && 'The tests began with an empty database.'),
   ];

@@ -5,7 +5,7 @@ import { type Concern, findAcceptableHold, hasConcern, listAlertTexts } from '..
 import type { Head } from '../../view/concerns/head.ts';
 import { formatCheckTable } from '../../view/report/check-table.ts';
 import { shownResultOf } from '../../view/report/shown-result.ts';
-import { passText } from '../../view/text/checks/check-text.ts';
+import { noNewFailuresText, passText } from '../../view/text/checks/check-text.ts';
 import { testProblemText } from '../../view/text/checks/test-problem-text.ts';
 
 function toHeadline({ verdict, checkedBy, wait }: Head, concerns: readonly Concern[]): string {
@@ -14,6 +14,7 @@ function toHeadline({ verdict, checkedBy, wait }: Head, concerns: readonly Conce
   const objection = concerns.find(({ key }) => key === 'open-objection');
   if (objection) return ['Not verified yet.', objection.text, hold?.text].filter(Boolean).join(' ');
   if (hold && wait && testProblem) return `Not verified: ${testProblemText(testProblem)}. ${hold.text}`;
+  if (hold?.key === 'old-failures') return `Not verified: ${noNewFailuresText(checkedBy?.result?.oldFailures)}.`;
   if (hold) return `Not verified. ${hold.text}`;
   if (testProblem) return `Not verified: ${testProblemText(testProblem)}.`;
   if (untestedFile) return `Not verified: the tests pass, but none were found for ${inlineCode(untestedFile)}.`;
@@ -35,5 +36,7 @@ export function describeHead(head: Head, concerns: readonly Concern[]): string {
     return formatWarning([...omission, ...listWarningsOf(summary)]) + withoutWarning(summary);
   }
   const table = formatCheckTable(shownResultOf(checkedBy) ?? {}, head.verdict === 'passed');
-  return [formatWarning(listAlertTexts(concerns)) + toHeadline(head, concerns), table].filter(Boolean).join('\n\n');
+  return [formatWarning(listAlertTexts(concerns, checkedBy?.result)) + toHeadline(head, concerns), table]
+    .filter(Boolean)
+    .join('\n\n');
 }

@@ -15,18 +15,46 @@ const failing = (result: CheckResult, reason?: CheckReason): Partial<TaskResult>
 type Mesh = Awaited<ReturnType<typeof startWithPull>>;
 
 /** A follow-up has pushed a commit with this result. The branch requires no checks. */
-async function startWithResult(result: Partial<TaskResult>): Promise<Mesh> {
+async function startWithResult(result: Partial<TaskResult>, wait = 'consent'): Promise<Mesh> {
   const mesh = await startWithPull({ isOnFreePlan: true, requiredChecks: [], mayBypass: false }, false);
+  expect(await pushResult(mesh, result)).toBe(wait);
+  return mesh;
+}
+
+async function pushResult(mesh: Mesh, result: Partial<TaskResult>) {
   await mesh.say('/peer use cents');
   await mesh.settle();
   mesh.push(branch);
   mesh.endStep(result);
-  expect(await mesh.settle()).toBe('draft');
-  return mesh;
+  return await mesh.settle();
 }
 
+describe('old failures that `/peer merge` can accept', () => {
+  test('end the draft of an earlier failure', async () => {
+    await using mesh = await startWithResult({ verified: false }, 'draft');
+    expect(await pushResult(mesh, failing('fails-on-base'))).toBe('consent');
+  });
+
+  test('do not keep a later commit from making a draft', async () => {
+    await using mesh = await startWithResult(failing('fails-on-base'));
+    expect(await pushResult(mesh, failing('not-comparable'))).toBe('draft');
+  });
+
+  test.each([
+    ['has the same failures', failing('fails-on-base'), 'consent'],
+    ['cannot compare them', failing('not-comparable'), 'draft'],
+  ])('get a recheck with each new base, which %s', async (_, result, wait) => {
+    await using mesh = await startWithResult(failing('fails-on-base'));
+    mesh.push('main');
+    await mesh.settle();
+    await mesh.clock.pass(5_000);
+    mesh.endStep(result);
+    expect(await mesh.settle()).toBe(wait);
+  });
+});
+
 describe('with tests that fail on the base branch too, `/peer merge`', () => {
-  test.each([undefined, 'blocked-host'] as const)('ends the draft and merges (cause: %s)', async (reason) => {
+  test.each([undefined, 'blocked-host'] as const)('merges (cause: %s)', async (reason) => {
     await using mesh = await startWithResult(failing('fails-on-base', reason));
     await mesh.say('/peer merge');
     expect(await mesh.settle()).toBe('merged');
@@ -34,8 +62,8 @@ describe('with tests that fail on the base branch too, `/peer merge`', () => {
 
   test.each([
     ['adds no failure', failing('fails-on-base'), 'merged'],
-    ['cannot compare the failures', failing('not-comparable'), 'fix'],
-    ['finds a new failure', { verified: false }, 'step'],
+    ['cannot compare the failures', failing('not-comparable'), 'draft'],
+    ['finds a new failure', { verified: false }, 'draft'],
   ])('waits for a recheck, which %s', async (_, result, wait) => {
     await using mesh = await startWithResult(failing('fails-on-base'));
     mesh.push('main');
@@ -47,7 +75,7 @@ describe('with tests that fail on the base branch too, `/peer merge`', () => {
   });
 
   test.each([undefined, 'blocked-host'] as const)('needs comparable failures (cause: %s)', async (reason) => {
-    await using mesh = await startWithResult(failing('not-comparable', reason));
+    await using mesh = await startWithResult(failing('not-comparable', reason), 'draft');
     await mesh.say('/peer merge');
     expect(await mesh.settle()).toBe('draft');
   });

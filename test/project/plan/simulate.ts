@@ -34,8 +34,8 @@ export interface PlanCase extends RepositoryCase {
   readonly narrowOnProof?: Endings;
   /** By default, `narrowOnChange`. */
   readonly onControl?: Endings;
-  /** Whether runs have competed for the cores. */
-  readonly hasOverlapped?: boolean;
+  /** The types of the runs that have competed for the cores. */
+  readonly overlapping?: readonly Run['type'][];
   /** How steps end on either commit if no tests have run before them. */
   readonly withoutTests?: Endings;
   /** What the baseline run has found. */
@@ -64,7 +64,6 @@ export async function readPlanInput(planCase: PlanCase): Promise<PlanInput> {
     mustPass: false,
     failedSuiteIds: [],
     history: [],
-    hasOverlapped: planCase.hasOverlapped ?? false,
     start: {},
     counts: {},
     baseEndings: {},
@@ -170,7 +169,7 @@ export function simulate(
   const runs = planRuns(input);
   const run = runs[pick % runs.length];
   if (run === undefined) return input;
-  const ended = answer(run, input, planCase);
+  const ended = { ...answer(run, input, planCase), hasOverlapped: planCase.overlapping?.includes(run.type) === true };
   let next: PlanInput = { ...input, history: [...input.history, ended] };
   for (const [id, result] of run.type === 'count' || run.type === 'compare' ? Object.entries(ended.results) : [])
     next = result.steps.reduce(remember, {

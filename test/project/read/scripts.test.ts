@@ -22,6 +22,7 @@ describe('a runner that waits for changes', () => {
   const programs = {
     'node_modules/.bin/ng': program,
     'node_modules/.bin/npm': program,
+    'node_modules/.bin/tsx': program,
     'node_modules/.bin/c8': '#!/bin/sh\necho c8; exec "$@"',
   };
 
@@ -34,6 +35,8 @@ describe('a runner that waits for changes', () => {
     ['concurrently npm:lint "npm run unit"', ['npm run lint', 'ng test --watch=false']],
     ['cross-env ZONE=UTC npm run unit', ['ng test --watch=false in UTC']],
     ['ZONE="New York" npm run unit', ['ng test --watch=false in New York']],
+    ['tsx --watch --test a.ts', ['tsx --test a.ts']],
+    ['tsx --test --watch && ng test', ['tsx --test', 'ng test --watch=false']],
     ['npm run lint; npm run unit', ['npm run lint', 'ng test --watch=false']],
     ['npm run unit -- --code-coverage', ['ng test --code-coverage --watch=false']],
     ['c8 npm run -s unit | cat', ['c8', 'ng test --watch=false']],

@@ -119,6 +119,18 @@ describe.skipIf(lacks('pytest'))('pytest', () => {
     expect(await runNarrowly(files, ['test_a.py'])).toEqual([undefined, 0, undefined]);
   });
 
+  test('counts no skip of another folder, or of a file that the settings name', async () => {
+    const skips = 'import pytest\npytest.importorskip("missing")\n';
+    const files = {
+      'pytest.ini': '[pytest]\ntestpaths = tests test_named.py\n',
+      'test_named.py': skips,
+      'tests/gpu/conftest.py': skips,
+      'tests/gpu/test_gpu.py': failing,
+      'tests/test_a.py': passing,
+    };
+    expect(await runNarrowly(files, ['tests/test_a.py'])).toEqual([1, 0, 0]);
+  });
+
   test('counts a module that skips at import as skipped', async () => {
     const files = {
       'pytest.ini': '',
@@ -142,4 +154,13 @@ test.for([
     'other.test.js': failing,
   };
   expect(await runNarrowly(files, ['-fine flour.test.js', 'ignored.test.js'])).toEqual([1, 0, 0]);
+});
+
+test('Jest has no narrow run if that would replace the filter of its settings', async () => {
+  const files = {
+    'package.json': JSON.stringify({ scripts: { test: 'jest' } }),
+    'jest.config.js': "module.exports = { filter: './filter.js' };",
+    'a.test.js': "test('a', () => {});",
+  };
+  await expect(runNarrowly(files, ['a.test.js'])).rejects.toThrow('no narrow form');
 });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { beforeEach, vi } from 'vitest';
 import { formatVerdictSection, toCheckRows } from '../../../src/agents/testing/verdict-text.ts';
 import type { IdleCoresMeter } from '../../../src/base/systems/idle-cores.ts';
+import { isTestFile } from '../../../src/ecosystems/table.ts';
 import type { WorkingCopies } from '../../../src/git/workspace/working-copies.ts';
 import { findCheckEdits, type TestEdit } from '../../../src/project/read/test-edits.ts';
 import { Checkouts } from '../../../src/project/run/checkouts/checkouts.ts';
@@ -115,6 +116,7 @@ export function useRepository({ hasGit = false } = {}) {
       if (rehearsal) await waitFor('the baseline run', () => existsSync(join(folder.path, 'rehearsing')));
       const [before, change] = [await toTarget('start', files), await toTarget('change', after)];
       const undo = ({ path, restoredText }: TestEdit) => [path, restoredText ?? files[path] ?? null];
+      const checkEdits = await findCheckEdits(before.tree, change.tree, changedPaths);
       const verdict = await verifyChange({
         taskId: 'first',
         checkouts,
@@ -123,9 +125,10 @@ export function useRepository({ hasGit = false } = {}) {
         start,
         rehearsal,
         edits: {
-          ...(await findCheckEdits(before.tree, change.tree, changedPaths)),
+          ...checkEdits,
           // The files in `cases` have no name that the peer knows as a test's.
-          deletesTestFiles: Object.values(edits).includes(null),
+          deletesTestFiles:
+            checkEdits.deletesTestFiles || changedPaths.some((path) => edits[path] === null && !isTestFile(path)),
         },
         withOnlyPaths: (paths) =>
           toTarget('proof', applyEdits(files, Object.fromEntries(paths.map((path) => [path, after[path] ?? null])))),

@@ -2,7 +2,7 @@
 import type { TestSuite } from '../../../ecosystems/ecosystem.ts';
 import { unquote } from '../../../ecosystems/node/calls.ts';
 import type { FollowedCommand } from '../../../ecosystems/node/scripts.ts';
-import { findOptionFor, toSingleRunWords } from '../../../ecosystems/node/watch.ts';
+import { toSingleRunWords, waitsForChanges } from '../../../ecosystems/node/watch.ts';
 import type { Tree } from '../../../ecosystems/tree.ts';
 import { coversCommand, normalizeCommand } from './commands.ts';
 import { type Certainty, expandCommand } from './expand-command.ts';
@@ -69,7 +69,7 @@ export async function compareCommands(
   const wanted = describe(ofOwn);
   const digest = wanted + describe(ofCi);
   // Such a runner would wait for changes.
-  if (ofCi.some((one) => findOptionFor(one) !== undefined)) return { type: 'unknown', digest };
+  if (ofCi.some(waitsForChanges)) return { type: 'unknown', digest };
 
   const start = ofCi.findIndex((_, index) => describe(ofCi.slice(index, index + ofOwn.length)) === wanted);
   const before = ofCi.slice(0, start);

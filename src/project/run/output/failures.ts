@@ -1,7 +1,7 @@
 import { createHash, hash } from 'node:crypto';
 import { posix } from 'node:path';
 import { EvidenceLimits } from '../../../base/evidence-limits.ts';
-import { testNamePattern } from '../../judge/failures.ts';
+import { listTestNames, testNamePattern } from '../../judge/failures.ts';
 import type { FailureSummary } from '../../results.ts';
 import { matchesAny } from './matches-any.ts';
 
@@ -33,6 +33,9 @@ const isFailedTestLine = matchesAny([
   /^FAIL (?:\S+ )?\S+\.[cm]?[jt]sx?\b|^FAIL: \w+ \(|^(?:\[gw\d+\] \[ ?\d+%\] )?FAILED \S+::|^SUBFAILED\b.* \S+::/,
   / \.\.\. FAIL(?:ED)?$|^\S+(?:::| > )\S.* FAILED(?: \[ ?\d+%\])?$/,
 ]);
+
+/** The summary of unittest names no failure, and changes with the number of skipped tests. */
+const summaryPattern = /^FAILED \((?:failures|errors)=\d/;
 
 /** The name of a passed test may have any words, such as `prints error: no cart`. */
 const passedTestPattern = /^\s*[✓✔√] /;
@@ -78,12 +81,20 @@ function toKey(line: string, bare: string): string {
   return [withFiles.replaceAll(numberPattern, '0'), ...numbersInName].join(' ');
 }
 
+/** A year or an id, also in `test_year_2024`. A line number and a fraction are none, and neither is a part of a hash. */
+const longNumberPattern = /(?<![\d:.])\d{4,}/g;
+const hashPattern = /\b0x[\da-f]+|\b(?=\d*[a-f])[\da-f]{7,}\b/g;
+
+const listLongNumbers = (bare: string): readonly string[] =>
+  listTestNames([normalize(bare)]).flatMap((name) => name.replaceAll(hashPattern, '').match(longNumberPattern) ?? []);
+
 const normalize = (line: string): string =>
   line.replaceAll(durationPattern, '').replaceAll(progressPattern, '').replaceAll(tempPathPattern, '').trim();
 
 export class FailureCollector {
   readonly #lines = new Map<string, string[]>();
   readonly #failedTestKeys = new Set<string>();
+  readonly #numberedLines = new Map<string, string>();
   readonly #hash = createHash('sha256');
   readonly #bareLines = new Map<string, string>();
   /** Beyond the limit, lines are only counted. */
@@ -130,7 +141,7 @@ export class FailureCollector {
     const normalized = normalize(whole);
     this.#addToDigest(normalized);
     if (passedTestPattern.test(bare)) return 'passed';
-    if (!holds(isFailureLine)) return 'other';
+    if (!holds(isFailureLine) || summaryPattern.test(bare)) return 'other';
     const namesFailedTest = holds(isFailedTestLine);
     if (isFromPassedTest && !namesFailedTest) return 'other';
     this.failureLineCount += 1;
@@ -143,6 +154,8 @@ export class FailureCollector {
     if (bare !== line) this.#bareLines.set(line, bare);
     this.#lines.set(key, linesForKey);
     if (namesFailedTest) this.#failedTestKeys.add(key);
+    const numbers = listLongNumbers(bare);
+    if (numbers.length > 0) this.#numberedLines.set([key, ...numbers].join(' '), line);
     return 'failure';
   }
 
@@ -162,6 +175,7 @@ export class FailureCollector {
     return {
       failureLines: this.#lines,
       ...(this.#bareLines.size > 0 && { bareLines: this.#bareLines }),
+      ...(this.#numberedLines.size > 0 && { numberedLines: this.#numberedLines }),
       failedTestKeys: [...this.#failedTestKeys],
       digest: this.#hash.update(this.#unhashed).digest('hex'),
       hasLocation: this.#hasLocation,

@@ -20,11 +20,29 @@ const shorten = (text: string): string =>
 
 const toLines = (text: string): readonly string[] => text.split('\n').filter((line) => line !== '');
 
+/** The lines of `go test -v` about one test, and about its package. */
+const resultLinePattern = /^\s*--- (PASS|SKIP|FAIL): (\S+) \(/;
+const packageLinePattern = /^(?:ok|FAIL)\s+\S/;
+
+/** By the name of each test of one package. */
+type TestResults = Map<string, string>;
+
+/** Go reports a table as passed if all its cases skip. `TestUpload/large/file` is a case of `TestUpload`. */
+function countSkippedTables(results: TestResults): number {
+  const listParents = (name: string) => [...name.matchAll(/\//g)].map(({ index }) => name.slice(0, index));
+  const tables = new Set(results.keys().flatMap(listParents));
+  const ranCases = results.keys().filter((name) => !tables.has(name) && results.get(name) !== 'skip');
+  const skippedTables = tables.difference(new Set(ranCases.flatMap(listParents)));
+  return [...skippedTables].filter((name) => results.get(name) === 'pass').length;
+}
+
 /** Counts the tests of `go test -json`, and turns its events into text. Like plain `go test`, it shows only what fails. */
 export class GoEvents {
   readonly #counter: TestCounter;
   /** What has been printed, by package and test, until the result is known. A package's own output has no test name. */
   readonly #pending = new Map<string, Map<string, string>>();
+  /** By package. Plain output does not name it until its end, and has an empty name here. */
+  readonly #results = new Map<string, TestResults>();
 
   constructor(counter: TestCounter) {
     this.#counter = counter;
@@ -33,7 +51,10 @@ export class GoEvents {
   /** Returns the lines to show, or null if the line is not an event. */
   push(line: string): readonly string[] | null {
     const event = /^\{"(?:Time|Action|ImportPath)":/.test(line) ? parseJsonAs(eventSchema, line) : null;
-    if (!event) return null;
+    if (!event) {
+      this.#readPlainLine(line);
+      return null;
+    }
     const { Action: action, Package: name, Test: test, Output: output } = event;
     if (action === 'build-output') return toLines(output);
     const outputs = this.#pending.getOrInsertComputed(name, () => new Map<string, string>());
@@ -46,14 +67,28 @@ export class GoEvents {
     outputs.delete(test);
     if (test !== '') {
       this.#counter.add('Go', countOf[action]);
+      this.#results.getOrInsertComputed(name, () => new Map()).set(test, action);
       return action === 'fail' ? toLines(printed) : [];
     }
     this.#pending.delete(name);
+    this.#recountSkippedTables(name);
     this.#countUnreported(outputs, action === 'fail');
     if (action === 'fail') this.#counter.fail();
     if (action === 'fail') return [...outputs.values(), printed].flatMap(toLines);
     this.#counter.add('Go', {});
     return toLines(printed).slice(-1);
+  }
+
+  #readPlainLine(line: string): void {
+    const [, result, test] = resultLinePattern.exec(line) ?? [];
+    if (result && test) this.#results.getOrInsertComputed('', () => new Map()).set(test, result.toLowerCase());
+    else if (this.#results.has('') && packageLinePattern.test(line)) this.#recountSkippedTables('');
+  }
+
+  #recountSkippedTables(name: string): void {
+    const count = countSkippedTables(this.#results.get(name) ?? new Map());
+    this.#results.delete(name);
+    if (count > 0) this.#counter.add('Go', { passed: -count, skipped: count });
   }
 
   /**

@@ -52,7 +52,7 @@ export class OutputReader {
   /** Adds the counts of the reports that a runner has written since `sinceMs`, if its output has none. */
   readReports(clone: string, sinceMs: number): void {
     for (const name of this.#counter.uncountedEcosystems)
-      for (const tally of readTestReports(name, clone, sinceMs)) this.#counter.add(name, tally);
+      for (const counted of readTestReports(name, clone, sinceMs)) this.#counter.add(name, counted);
   }
 
   hasFailure(key: string): boolean {

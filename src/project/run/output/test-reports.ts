@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { globInside } from '../../../base/files/glob.ts';
 import { openRegularFile } from '../../../base/files/inside.ts';
 import { ecosystems } from '../../../ecosystems/table.ts';
-import type { Tally } from './test-count.ts';
+import type { Counted } from './test-count.ts';
 
 /** The counts are attributes of the first element. The rest of a report has the tests' output, which can be huge. */
 const headBytes = 16 * 1024;
 
-/** Returns one tally for each report. A report of an earlier command, written before `sinceMs`, does not count. */
-export function readTestReports(ecosystem: string, clone: string, sinceMs: number): readonly Tally[] {
+/** Returns the counts of each report. A report of an earlier command, written before `sinceMs`, does not count. */
+export function readTestReports(ecosystem: string, clone: string, sinceMs: number): readonly Counted[] {
   const globs = ecosystems.find(({ name }) => name === ecosystem)?.reportFiles ?? [];
-  return globInside(clone, '', globs).flatMap((path) => toTally(readHead(clone, path, sinceMs)) ?? []);
+  return globInside(clone, '', globs).flatMap((path) => toCounted(readHead(clone, path, sinceMs)) ?? []);
 }
 
 function readHead(clone: string, path: string, sinceMs: number): string {
@@ -27,7 +27,7 @@ function readHead(clone: string, path: string, sinceMs: number): string {
   }
 }
 
-function toTally(xml: string): Tally | null {
+function toCounted(xml: string): Counted | null {
   const element = /<testsuite(?:\s+\w+="[^"]*")+/.exec(xml)?.[0];
   if (element === undefined) return null;
   const count = (name: string): number => Number(new RegExp(`\\s${name}="(\\d+)"`).exec(element)?.[1] ?? 0);

@@ -37,7 +37,8 @@ export function checkResultText(row: Omit<CheckRow, 'command'>): string {
   const text = resultTexts[result] ?? 'only a later version of issue-mesh knows the result';
   const passes = tests === undefined ? text : tests === 1 ? '1 test passes' : `${tests} tests pass`;
   const counts = skipped === undefined ? passes : `${passes}, ${skipped} skipped`;
-  if (result === 'passed' && reason === 'own-tests-skipped') return `${counts}, including tests of this change`;
+  if (result === 'passed' && reason === 'own-tests-skipped')
+    return `${counts}, ${skipped ? 'including tests of this change' : 'and tests of this change are deselected'}`;
   if (result === 'passed') return reason === null ? counts : `${counts}, and some steps are left to CI`;
   if (result === 'removed' && tests !== undefined) return `${text} (${counts})`;
   const reasonText = checkReasonText(row);
@@ -51,6 +52,13 @@ function describeCounts({ passed, failed }: OldFailures): string | null {
     failed !== null && (failed === 1 ? '1 test fails' : `${failed} tests fail`),
   ].filter(Boolean);
   return counts.length === 0 ? null : `${counts.join(', and ')}.`;
+}
+
+/** The headline of a result whose only failures are old ones. */
+export function noNewFailuresText(facts: OldFailures | undefined): string {
+  const count = facts?.failed;
+  if (!count) return 'no new failures, only old ones';
+  return `no new failures, but ${pluralize(count, 'test')} ${count === 1 ? 'fails' : 'fail'} on the base commit too`;
 }
 
 /** Says which tests fail without the change too, in the same sentences wherever they are shown. */
@@ -125,7 +133,9 @@ function describePasses(checks: PassFacts): string {
   return `tests pass, but ${unrun.length === 1 ? 'another check lacks' : 'other checks lack'} ${programs}`;
 }
 
-export const oldTestsPassText = 'No old test starts to fail on the new code.';
+/** A narrow run says nothing about the other files. A stored result does not tell which run it has had. */
+export const oldTestsPassText = (haveAllRun = false): string =>
+  `No old test ${haveAllRun ? '' : 'in the edited files '}starts to fail on the new code.`;
 
 const maxShownRows = 9;
 

@@ -4,7 +4,7 @@ import { shownResultOf } from '../../report/shown-result.ts';
 import { needsFix, type Work } from '../../work.ts';
 import { untestedText } from '../task-text.ts';
 import type { Tone } from '../tone.ts';
-import { passText } from './check-text.ts';
+import { noNewFailuresText, passText } from './check-text.ts';
 import { testProblemText } from './test-problem-text.ts';
 import { awaitedPcsText, objectionsText } from './wait-text.ts';
 
@@ -47,7 +47,7 @@ export function findingText(head: Head): string {
   if (classifyResult(result) === 'skipped') return 'its own tests were skipped';
   if (verdict === 'passed') return `its ${passText(shownResultOf(checkedBy)?.checks)}`;
   if (verdict !== 'failed') return { unverified: notVerifiedText, unchecked: 'not checked by the mesh' }[verdict];
-  if (addsNoFailure(result ?? {})) return 'some tests already fail';
+  if (addsNoFailure(result ?? {})) return noNewFailuresText(result?.oldFailures);
   // Tests that have not started do not fail.
   if (result?.testProblem && !hasOldFailures(result)) return notVerifiedText;
   const place = result?.pullRequest?.checks === 'passed' ? ' in the mesh' : '';

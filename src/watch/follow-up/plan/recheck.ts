@@ -15,6 +15,7 @@ import {
 import { addsNoFailure, classifyResult } from '../../../protocol/watching/merging.ts';
 import { chooseNextAnswer, findRetryRun, type Tester } from '../../../view/concerns/answers.ts';
 import { hasRunChecks, holdCauseOf } from '../../../view/concerns/head.ts';
+import { wasPublishedWithOldFailures } from '../../../view/concerns/holds.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
 import { isWaitingForUser, needsUserAction } from '../../../view/text/placement/wait-reason.ts';
 import { isEnded } from '../../../view/text/task-text.ts';
@@ -130,7 +131,8 @@ export function planRecheck(input: PlanInput, hasTurn: boolean, isApproved: bool
   // While a head waits for an author, no other PC could end the wait, unless the command is gone (W6).
   if (next?.type === 'away') return null;
   if (next?.type === 'any-pc') return canRecheck(input) ? submitRecheck(input) : null;
-  const waitsForBase = pull.isDraft && holdCauseOf(work?.head?.checkedBy) === 'base';
+  const hadOldFailures = trackedPull.task !== null && wasPublishedWithOldFailures(work?.steps ?? []);
+  const waitsForBase = (pull.isDraft || hadOldFailures) && holdCauseOf(work?.head?.checkedBy) === 'base';
   // A draft that the mesh has opened needs a test result, or it would never be marked as ready for review.
   const isOwnDraft = pull.isDraft && trackedPull.task !== null;
   const isUntested = (!isMergeOnly || isOwnDraft) && !work?.head?.checkedBy;

@@ -5,11 +5,11 @@ import { resultMarker } from '../../../forge/text/marker.ts';
 import { needsApproval } from '../../../protocol/checks.ts';
 import { shortTaskId } from '../../../protocol/values/short-ids.ts';
 import { isRecheck } from '../../../protocol/values/task-key.ts';
-import { overrulingText } from '../../../protocol/watching/merging.ts';
-import { hasConcern } from '../../../view/concerns/concerns.ts';
+import { addsNoFailure, overrulingText } from '../../../protocol/watching/merging.ts';
+import { hasAcceptableFailures, hasConcern } from '../../../view/concerns/concerns.ts';
 import { listFailedRows } from '../../../view/concerns/fixed-checks.ts';
 import { hasRunChecks, holdCauseOf } from '../../../view/concerns/head.ts';
-import { isHeld, removedTestsOf } from '../../../view/concerns/holds.ts';
+import { isHeld, removedTestsOf, wasPublishedWithOldFailures } from '../../../view/concerns/holds.ts';
 import { awaitsAgent } from '../../../view/task/follow-ups.ts';
 import type { TaskJson } from '../../../view/task-json.ts';
 import { testProblemText } from '../../../view/text/checks/test-problem-text.ts';
@@ -79,6 +79,10 @@ function unlessShown(input: PollInput, type: 'describe' | 'show-result', section
   return input.performedActions.findLast((one) => one.id.startsWith(type))?.id === id ? null : { type, id, section };
 }
 
+/** Old failures that `/peer merge` can accept make no draft. */
+const isAcceptable = ({ head, concerns }: Work): boolean =>
+  holdCauseOf(head?.checkedBy) === 'base' && hasAcceptableFailures(concerns);
+
 /** Makes a failing pull request a draft and turns off auto-merge. Acts once per commit, so a person can undo both. */
 function planHold(input: PollInput): PullAction | null {
   const { pull, work, holds, trackedPull } = input;
@@ -87,12 +91,14 @@ function planHold(input: PollInput): PullAction | null {
   if (!checkedBy || cause === null || holds.commits.includes(pull.head)) return null;
   // If a recheck fails because the base branch is broken, do nothing. Otherwise every open pull request gets a comment.
   // The same holds while an author is away. The result itself blocks the mesh's merge.
-  if ((cause === 'base' || cause === 'author') && isRecheck(checkedBy)) return null;
+  const hasBaseBroken = cause === 'base' && !(trackedPull.task !== null && wasPublishedWithOldFailures(work.steps));
+  if ((hasBaseBroken || cause === 'author') && isRecheck(checkedBy)) return null;
   // If the first commit failed, or the previous commit failed in the same way, the mesh has already made the pull
   // request a draft. If a person has since marked it as ready, do not make it a draft again.
   const previous = work.steps.slice(0, work.steps.indexOf(checkedBy)).findLast(hasRunChecks);
-  const isKnown = holdCauseOf(previous) === cause || (cause === 'removed' && removedTestsOf(previous) > 0);
-  const mayDraft = trackedPull.task !== null && previous !== undefined && !isKnown;
+  const hadSameCause = holdCauseOf(previous) === cause && !addsNoFailure(previous?.result ?? {});
+  const isKnown = hadSameCause || (cause === 'removed' && removedTestsOf(previous) > 0);
+  const mayDraft = trackedPull.task !== null && previous !== undefined && !isKnown && !isAcceptable(work);
   if (pull.autoMergeBy === null && (pull.isDraft || !mayDraft)) return null;
   const reason = describeHold(input, checkedBy);
   return unlessPerformed(input, {
@@ -136,6 +142,7 @@ function toSection({ pull, work }: PollInput): VerdictSection | null {
     verdict,
     text: describeHead(work.head, work.concerns),
     cause: holdCauseOf(checkedBy),
+    isAcceptable: isAcceptable(work),
     // The PC that has run the checks may not have known of the objection, so its text is replaced too.
     recheck:
       checkedBy && hasConcern(work.concerns, 'open-objection') ? `contested-${shortTaskId(checkedBy.id)}` : recheck,
@@ -189,6 +196,7 @@ export function* planReady(input: PollInput): Rule<PullAction | null> {
     findMissingChecks(pull.checks, input).length === 0;
   const isReady =
     isCleared ||
+    isAcceptable(work) ||
     (holdCauseOf(checkedBy) === 'base' && hasCiPassed) ||
     (!input.isStopped && mayAcceptHold(input) && (yield* isHoldAccepted(yield* withThreads(input))));
   return isReady ? toReadyAction(input) : null;

@@ -3,7 +3,7 @@ files: { pytest.ini: '', test_a.py: '', test_b.py: '' }
 ci:
   unit: { steps: [pytest -m unit] }
 change: { a.py: '', test_a.py: new }
-hasOverlapped: true
+overlapping: [check, compare]
 onStart:
   pytest: { exit: 1, output: "FAILED test_b.py::test_b\n1 failed, 5 passed in 1s" }
   pytest -m unit: 5 passed in 1s

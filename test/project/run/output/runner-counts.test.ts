@@ -121,7 +121,12 @@ test.each<[string, readonly string[], [passed: number, skipped: number, failed?:
   ['Mix 1.20', ['Result: 1/4 passed, 1 invalid, 1 skipped, 1 excluded', 'Failed: 2 tests, 1 property'], [1, 2, 4]],
   ['Mix 1.20 without a failure', ['Result: 7 passed (2 doctests, 5 tests), 1 excluded'], [7, 1]],
 ])('every test of %s is passed, skipped or failed', (_, lines, [passed, skipped, failed]) => {
-  expect(read(lines).tests).toEqual({ ecosystems: [expect.any(String)], passed, skipped, failed });
+  expect({ ...read(lines).tests, deselected: undefined }).toEqual({
+    ecosystems: [expect.any(String)],
+    passed,
+    skipped,
+    failed,
+  });
 });
 
 test.each([
@@ -132,6 +137,56 @@ test.each([
   ['0 tests failed'],
 ])('%j is no count', (line) => {
   expect(read([line])).toMatchObject({ tests: null, endsInFailure: false });
+});
+
+test.each([
+  ['Vitest', true, ['Test Files 1 failed | 1 passed (2)', 'Tests 1 passed (1)']],
+  ['Vitest without a test', true, ['Test Files 1 failed (1)', 'Tests no tests']],
+  ['Jest', true, ['Test Suites: 1 failed, 1 passed, 2 total', 'Tests: 1 passed, 1 total']],
+  ['pytest', true, ['=== 1 warning, 1 error in 0.10s ===']],
+  ['Cargo', true, ['test result: ok. 1 passed; 0 failed; 0 ignored', 'error: 1 target failed:']],
+  [
+    'a test of Vitest itself',
+    false,
+    ['Test Files 1 failed (1)', 'Tests no tests', '', 'Test Files 1 passed (1)', 'Tests 1 passed (1)'],
+  ],
+  ['a test of pytest itself', false, ['=== 1 error in 0.10s ===', '.', '=== 1 passed in 0.50s ===']],
+])('whether a failed file in the output of %s fails the run: %s', (_, fails, lines) => {
+  expect(read(lines).endsInFailure).toBe(fails);
+});
+
+test.each([
+  ['pytest', 2, ['=== 1 passed, 2 deselected, 1 warning in 0.1s ===']],
+  ['pytest without a filter', 0, ['1 passed in 0.1s']],
+  ['a shard', undefined, ['[pytest-split] Running group 1/2', '1 passed, 2 deselected in 0.1s']],
+  ['two runs that divide the suite', undefined, ['1 passed, 2 deselected in 0.1s', '2 passed, 1 deselected in 0.1s']],
+])('the deselected tests of %s are %s', (_, deselected, lines) => {
+  const { tests } = read(lines);
+  expect([tests?.skipped, tests?.deselected]).toEqual([0, deselected]);
+});
+
+test.each([
+  ['subtests of unittest', [2, 4], ['..ssss', 'Ran 3 tests in 0.1s', 'OK (skipped=4)']],
+  ['those with `-v`', [1, 2], ['test_a (A.test_a) ... ok', 'Ran 2 tests in 0.1s', 'OK (skipped=2)']],
+  ['a test that prints dots', [1, 1], ['.....', 's', 'Ran 2 tests in 0.1s', 'OK (skipped=1)']],
+  [
+    'a suite of Node beside a test to do',
+    [1, 2],
+    ['﹣ gpu (1ms) # SKIP', 'ℹ tests 2', 'ℹ pass 1', 'ℹ skipped 0', 'ℹ todo 1'],
+  ],
+  ['a table of `go test -v`', [0, 2], ['--- PASS: TestA (0s)', '    --- SKIP: TestA/a/b (0s)', 'ok  \tshop\t0.1s']],
+  [
+    'a table with a passed case',
+    [2, 1],
+    ['--- PASS: TestA (0s)', '  --- SKIP: TestA/a (0s)', '  --- PASS: TestA/b (0s)', 'ok shop 0.1s'],
+  ],
+])('the passed and skipped tests of %s are %j', (_, counts, lines) => {
+  const { tests } = read(lines);
+  expect([tests?.passed, tests?.skipped]).toEqual(counts);
+});
+
+test("unittest's summary is no failure, although its numbers change", () => {
+  expect(read(['FAIL: test_a (A.test_a)', 'FAILED (failures=1, skipped=1)']).summary.failureLines.size).toBe(1);
 });
 
 test('a test that Node has cancelled fails the run, whatever the exit code', () => {

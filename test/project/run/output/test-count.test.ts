@@ -90,7 +90,12 @@ test.each<[string, string, [passed: number, skipped: number, failed?: number]]>(
   ['PHPUnit', 'Tests: 12, Assertions: 9, Errors: 1, Failures: 2, Warnings: 1, Skipped: 3, Incomplete: 1.', [5, 4, 3]],
   ['Surefire with flakes', '[WARNING] Tests run: 4, Failures: 0, Errors: 0, Skipped: 1, Flakes: 1', [3, 1]],
 ])('the output of %s is counted', (_, output, [passed, skipped, failed]) => {
-  expect(count(output)).toEqual({ ecosystems: [expect.any(String)], passed, skipped, failed });
+  expect({ ...count(output), deselected: undefined }).toEqual({
+    ecosystems: [expect.any(String)],
+    passed,
+    skipped,
+    failed,
+  });
 });
 
 test.each<[string, number | undefined]>([
