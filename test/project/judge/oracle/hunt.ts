@@ -1,0 +1,14 @@
+/** A thread that loads one mutant, and posts the first fault that the oracle finds, or null. */
+import { parentPort, workerData } from 'node:worker_threads';
+import { mutate } from '../../../../scripts/simulate/mutants/apply.ts';
+import type { JudgeMutant } from './mutants.ts';
+
+const mutant: JudgeMutant = workerData;
+mutate([mutant]);
+const { findFaults, generate, table } = await import('./search.ts');
+
+const scenarios = [...table, ...(await generate({ numRuns: 10_000, seed: 1 }))];
+const { value = null } = await findFaults(
+  scenarios.filter(({ runner }) => runner.name === (mutant.runner ?? 'pytest')),
+).next();
+parentPort?.postMessage(value);

@@ -1,0 +1,40 @@
+/** Runs the table, and generated combinations of its kinds, on the model. */
+import * as fc from 'fast-check';
+import { type Kind, kinds } from './kinds.ts';
+import { appliesTo, judgeModel } from './model.ts';
+import { findFault } from './outcome.ts';
+import { type Runner, runners } from './runners.ts';
+
+export interface Scenario {
+  readonly runner: Runner;
+  readonly kinds: readonly Kind[];
+  readonly hasBaseline?: boolean;
+}
+
+const listKinds = (runner: Runner): Kind[] => kinds.filter((kind) => appliesTo(kind, runner));
+
+export const table: readonly Scenario[] = runners.flatMap((runner) =>
+  listKinds(runner).map((kind) => ({ runner, kinds: [kind] })),
+);
+
+/** A kind that must be refused decides any combination, so most combinations have none. */
+function combine(runner: Runner): fc.Arbitrary<Scenario> {
+  const all = listKinds(runner);
+  const subtle = all.filter((kind) => !('mustBe' in kind && kind.mustBe === 'refused'));
+  const pick = (some: Kind[]) => fc.shuffledSubarray(some, { minLength: 2, maxLength: 3 });
+  return fc.record({
+    runner: fc.constant(runner),
+    kinds: fc.oneof({ arbitrary: pick(all), weight: 1 }, { arbitrary: pick(subtle), weight: 4 }),
+    hasBaseline: fc.boolean(),
+  });
+}
+
+export const generate = (parameters: { numRuns: number; seed?: number }): Promise<readonly Scenario[]> =>
+  fc.sample(fc.oneof(...runners.map(combine)), parameters);
+
+export async function* findFaults(scenarios: readonly Scenario[]): AsyncGenerator<string> {
+  for (const { runner, kinds, hasBaseline } of scenarios) {
+    const fault = findFault(kinds, runner, await judgeModel(kinds, runner, hasBaseline));
+    if (fault !== null) yield fault;
+  }
+}
