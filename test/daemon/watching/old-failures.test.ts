@@ -111,10 +111,14 @@ describe('with tests that fail on the base branch too, `/peer merge`', () => {
 });
 
 test.each([
-  ['counted', failing('fails-on-base', 'blocked-host')],
-  ['reported by an older PC', { ...failing('fails-on-base', 'blocked-host'), verified: null }],
-  ['not counted', { ...failing('not-comparable', 'blocked-host'), verified: null }],
-])('`--auto-merge` and an approval do not merge tests that fail at a blocked host, %s', async (_, result) => {
+  ['tests that fail at a blocked host', failing('fails-on-base', 'blocked-host')],
+  [
+    'a verified change with a skipped test',
+    { verified: true, checks: [packCheck('npm test', 'passed', 'own-tests-skipped')] },
+  ],
+  ['such failures from an older PC', { ...failing('fails-on-base', 'blocked-host'), verified: null }],
+  ['such failures without a count', { ...failing('not-comparable', 'blocked-host'), verified: null }],
+])('`--auto-merge` and an approval do not merge %s', async (_, result) => {
   await using mesh = await startWithPull();
   await mesh.say('/peer use cents');
   await mesh.settle();

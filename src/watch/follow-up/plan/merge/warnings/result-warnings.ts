@@ -48,7 +48,8 @@ function* isOpen(type: ResultWarningType, text: string, input: PlanInput, state:
       // A release moves the base branch, so the recheck before the merge finds this, often after the approval.
       return isUnseen(input, state, (result) => result.hasEntryInRelease === true);
     case 'own-tests-skipped':
-      return isUnseen(input, state, skipsOwnTests);
+      // A reviewer reads a test, and takes for granted that it has run. So only `/peer merge` accepts this.
+      return isUnseen(input, yield* judgeMergeCommand(input), skipsOwnTests);
     case 'tests-not-run':
       return isUntestedUnseen(input, state);
   }
