@@ -20,7 +20,6 @@ import type { TimeLimits } from '../sandbox/limits/time-limits.ts';
 import { composeProjectName, removeComposeProject } from '../sandbox/processes/containers.ts';
 import type { Sandbox } from '../sandbox/sandbox.ts';
 import { describeTool } from './judge/environment.ts';
-import { findWhyUnable } from './judge/step.ts';
 import { chooseStrategy, isOrdinaryCheck } from './judge/suite.ts';
 import type { EnvironmentRow, Verdict } from './judge/verdict.ts';
 import type { Pipeline } from './pipeline.ts';
@@ -37,6 +36,7 @@ import { fingerprintSetup } from './run/setup/fingerprint.ts';
 import { createSetupDeadline, createTestDeadline, type ShellEvent } from './run/shell/shell.ts';
 import { openStartingCommit, StartingCommit } from './run/starting-commit.ts';
 import { type ProjectSettings, testCommandsOf } from './settings.ts';
+import { findWhyUnable } from './why-unable.ts';
 
 export interface DryRunRequest {
   readonly repository: Repository;

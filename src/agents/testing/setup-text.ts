@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { toCodeBlock } from '../../forge/text/markdown/code-block.ts';
-import { withFirstError } from '../../project/judge/failures.ts';
+import { withFirstError } from '../../project/failure-lines.ts';
 import { formatWithFolder } from '../../project/pipeline.ts';
 import type { SetupStep } from '../../project/run/setup/installer.ts';
 import type { LendResult } from '../../project/run/setup/lend.ts';

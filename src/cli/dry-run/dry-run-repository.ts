@@ -19,7 +19,8 @@ import { createVisibleFolder, removeVisibleFolderIfEmpty } from '../../git/works
 import { locateHome } from '../../peer/home/home.ts';
 import { commandScratchOf } from '../../peer/home/scratch.ts';
 import { dryRun } from '../../project/dry-run.ts';
-import { listErrors, toFailureReport } from '../../project/judge/failures.ts';
+import { listErrors } from '../../project/failure-lines.ts';
+import { toFailureReport } from '../../project/judge/failures.ts';
 import { listWaitingChecks } from '../../project/judge/verdict.ts';
 import { formatWithFolder } from '../../project/pipeline.ts';
 import { Programs } from '../../project/run/programs.ts';

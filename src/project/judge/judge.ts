@@ -1,6 +1,6 @@
 /**
- * "Verified" means: the named tests passed on the merge, no fewer than before, the change's own tests were not all skipped, and
- * nothing else newly failed.
+ * "Verified" means: the named tests passed on the merge, no fewer than before, some of the change's own tests have run, and
+ * nothing else newly failed. `test/project/judge/oracle/` tests that against changes whose truth is known.
  */
 import { pluralize } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';

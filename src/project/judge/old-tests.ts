@@ -3,10 +3,10 @@
  * change. If they fail, the tests now expect something else. That is often right, so a person decides.
  */
 import { needsApproval } from '../../protocol/checks.ts';
+import { bareLinesOf } from '../failure-lines.ts';
 import { formatWithFolder, type TestRun } from '../pipeline.ts';
 import { hasPassed, listFailedBuilds, type Results, runsTests, type StepResult, stepsOf } from '../results.ts';
 import { tallyOf } from '../tally.ts';
-import { bareLinesOf } from './failures.ts';
 import { isBlamed, isFailedDownload, judgeStep } from './step.ts';
 import { chooseStrategy, hasLostCount, type SuiteInput } from './suite.ts';
 import { hasPassedChecks, toProblemSubject, type Verdict } from './verdict.ts';

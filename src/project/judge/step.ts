@@ -3,10 +3,16 @@
 import { pluralize } from '../../base/console-text.ts';
 import type { CheckCause } from '../../protocol/check-causes.ts';
 import type { CheckResult } from '../../protocol/checks.ts';
-import { isChecking, stepIdsOf } from '../pipeline.ts';
 import {
-  blockedHostsOf,
-  browserFaultsOf,
+  bareLinesOf,
+  failureLinesOf,
+  listFailedTestKeys,
+  listTestNames,
+  namesFailedTest,
+  withoutOldFailures,
+} from '../failure-lines.ts';
+import { stepIdsOf } from '../pipeline.ts';
+import {
   type CommandFailure,
   type CommandStage,
   type Comparison,
@@ -21,17 +27,7 @@ import {
 } from '../results.ts';
 import { findNeededHost, findNewlyBlockedHost, isIncidentalDownload } from './blocked-hosts.ts';
 import { findBrowserCause } from './browsers.ts';
-import {
-  bareLinesOf,
-  compareFailures,
-  failureLinesOf,
-  listErrors,
-  listFailedTestKeys,
-  listTestNames,
-  namesFailedTest,
-  toFailureReport,
-  withoutOldFailures,
-} from './failures.ts';
+import { compareFailures, toFailureReport } from './failures.ts';
 import { type FailureReport, toProblemSubject } from './verdict.ts';
 
 export interface Judgement {
@@ -53,7 +49,7 @@ export function findMissingProgram(step: StepResult): string | undefined {
   return step.type === 'lacks-program' ? (step.program ?? undefined) : undefined;
 }
 
-const toMissingProgram = (step: StepResult): CheckCause => ({
+export const toMissingProgram = (step: StepResult): CheckCause => ({
   code: 'missing-program',
   subject: toProblemSubject(findMissingProgram(step) ?? step.name),
 });
@@ -199,31 +195,4 @@ function judgeFailureOnBoth(step: FailedStep, before: FailedStep, { pipeline }: 
     cause: obstacle ?? before.failure.missingRoute ?? undefined,
     failure: report,
   };
-}
-
-/**
- * Returns why a job cannot work on this PC, by its result on the starting commit. Returns null if it has checked
- * anything, or may have found a fault that the next commit can fix: it is silent, or names a file of the repository.
- */
-export function findWhyUnable(job: JobResult, paths: readonly string[]): CheckCause | null {
-  const first = job.steps.find((step) => step.type === 'failed');
-  const hasChecked = job.steps.some((step) => (step.type === 'passed' && isChecking(step)) || step.tests?.passed);
-  if (first === undefined || hasChecked || first.failure.exitCode === null || findFailedService(job)) return null;
-  // The job has cost no time, and the install may work tomorrow.
-  if (lacksInstall(first)) return null;
-  // The PC may have more free memory tomorrow.
-  if (exceededLimitOf(first)) return null;
-  // The download of a browser may work tomorrow too.
-  if (job.steps.some((step) => browserFaultsOf(step).length > 0)) return null;
-  const { obstacle, summary, tail } = first.failure;
-  const subject = toProblemSubject(first.name);
-  const [error] = listErrors(first.failure);
-  if (obstacle !== null) return { ...obstacle, step: first.name };
-  // Each result must name such a host, and nothing shows that it is the cause.
-  if (blockedHostsOf(first).length > 0 || summary.missingRust) return null;
-  if (lacksProgram(first.failure)) return { ...toMissingProgram(first), step: first.name, error };
-  if (first.tests !== null || summary.hasLocation || isFailedDownload(first)) return null;
-  const names = new Set(paths.map((path) => path.slice(path.lastIndexOf('/') + 1)));
-  const namesFile = tail.match(/[\w-]*\.[\w.-]*\w/g)?.some((word) => names.has(word));
-  return tail === '' || namesFile ? null : { code: 'fails-on-base', subject, step: first.name, error };
 }

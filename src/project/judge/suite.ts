@@ -5,6 +5,7 @@
 import { posix } from 'node:path';
 import { mayHoldTests } from '../../ecosystems/table.ts';
 import { type CheckProblem, findCauseRow } from '../../protocol/check-causes.ts';
+import { bareLinesOf, findTestName, listTestNames, namesFailedTest } from '../failure-lines.ts';
 import { formatWithFolder, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
 import {
   type Comparison,
@@ -34,7 +35,7 @@ import {
   tallyOf,
   totalsOf,
 } from '../tally.ts';
-import { bareLinesOf, compareFailures, findTestName, listTestNames, namesFailedTest } from './failures.ts';
+import { compareFailures } from './failures.ts';
 import { findFailedService, findMissingProgram, isBlamed, type Judgement, judgeStep } from './step.ts';
 import { type CheckReport, type ShownCounts, toProblemSubject, type Verdict } from './verdict.ts';
 
@@ -157,14 +158,13 @@ export function isLeftToCi(run: TestRun, { start }: Pick<SuiteInput, 'start'>): 
  */
 function hasEnoughTests(strategy: readonly TestRun[], suite: Suite, input: SuiteInput): boolean {
   const { primaryStrategy, ecosystem } = suite;
-  const { change, start } = input;
-  const counts = stepsOf(strategy, change)
+  const counts = stepsOf(strategy, input.change)
     .flatMap(({ tests }) => tests ?? [])
     .filter(({ ecosystems }) => ecosystem === null || ecosystems.length === 0 || ecosystems.includes(ecosystem));
   if (counts.length === 0 || addUp(counts).passed === 0) return false;
   const covers = (results: Results) =>
     compareCounts(countsOf(stepsOf(primaryStrategy, results)), counts).confirmsPasses;
-  return [change, start].every(covers) || harmsNoTest(suite, input);
+  return [input.change, input.start].every(covers) || harmsNoTest(suite, input);
 }
 
 /** Whether the primary strategy has run all tests on both commits, fails the same ones, and passes no fewer. */

@@ -2,7 +2,8 @@
  * A step that the allowance cuts off has no result, but it may have named a failed test by then. That test counts if it
  * fails again in a retry, and not on the base commit.
  */
-import { listFailedTestKeys } from '../judge/failures.ts';
+
+import { listFailedTestKeys } from '../failure-lines.ts';
 import type { Job, Step } from '../pipeline.ts';
 import { type FailedStep, findStep, isTimeout, type StepResult } from '../results.ts';
 import { listEnded, type PlanInput } from './state.ts';

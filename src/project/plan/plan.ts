@@ -106,13 +106,10 @@ function toState(input: PlanInput): PlanState {
   const change = toResults(orderJobs(pipeline, input), (job) => collectResult(job, input));
   return {
     ...input,
+    ...edits,
     change,
     start: withSameFailures(input.start, change),
     startTools: basePipeline.tools,
-    deletesTestFiles: edits.deletesTestFiles,
-    addedTestFiles: edits.addedTestFiles,
-    deletedTestFiles: edits.deletedTestFiles,
-    focusedFiles: edits.focusedFiles,
   };
 }
 

@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
 import { isChangeLog } from '../../git/workspace/merging/change-log.ts';
 import { isDocument } from '../../git/workspace/review-order.ts';
-import { describeFirstError } from '../judge/failures.ts';
+import { describeFirstError } from '../failure-lines.ts';
 import { isOwnFailure } from '../judge/old-tests.ts';
 import { chooseStrategies, chooseStrategy, type SuiteInput } from '../judge/suite.ts';
 import type { Verdict } from '../judge/verdict.ts';

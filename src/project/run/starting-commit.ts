@@ -6,7 +6,7 @@ import { copiesKeyOf, type OtherRepository } from '../../git/clone/other-reposit
 import { digestOf } from '../../protocol/task/commands-digest.ts';
 import { formatRepository, type Repository } from '../../protocol/task/repository.ts';
 import type { TestCommands } from '../../protocol/task/test-commands.ts';
-import { findFailedService, findWhyUnable, lacksProgram } from '../judge/step.ts';
+import { findFailedService, lacksProgram } from '../judge/step.ts';
 import { type Job, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
 import { tooSlow } from '../plan/allowance.ts';
 import { mergeResults } from '../plan/job-parts.ts';
@@ -25,6 +25,7 @@ import {
   type StepResult,
   setupIdPrefix,
 } from '../results.ts';
+import { findWhyUnable } from '../why-unable.ts';
 import type { Target } from './checkouts/target.ts';
 import { type JobRequest, type JobRun, runJob } from './job.ts';
 import { CheckMemory, type Counts, type JobMemory } from './memory.ts';

@@ -2,12 +2,12 @@ import { describe, expect, test } from 'vitest';
 import { formatVerdictSection } from '../../../src/agents/testing/verdict-text.ts';
 import { judge } from '../../../src/project/judge/judge.ts';
 import { listUnjudged } from '../../../src/project/judge/retest.ts';
-import { findWhyUnable } from '../../../src/project/judge/step.ts';
 import { isChangeAtFault } from '../../../src/project/judge/verdict.ts';
 import type { Pipeline, Step } from '../../../src/project/pipeline.ts';
 import { findCheckEdits } from '../../../src/project/read/test-edits.ts';
 import type { CommandFailure, Results, StepResult } from '../../../src/project/results.ts';
 import { OutputReader } from '../../../src/project/run/output/output-reader.ts';
+import { findWhyUnable } from '../../../src/project/why-unable.ts';
 import { readCase } from '../cases.ts';
 
 /** What has happened on one commit. */

@@ -1,7 +1,7 @@
 import { createHash, hash } from 'node:crypto';
 import { posix } from 'node:path';
 import { EvidenceLimits } from '../../../base/evidence-limits.ts';
-import { listTestNames, testNamePattern } from '../../judge/failures.ts';
+import { listTestNames, testNamePattern } from '../../failure-lines.ts';
 import type { FailureSummary } from '../../results.ts';
 import { matchesAny } from './matches-any.ts';
 

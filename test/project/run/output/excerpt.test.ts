@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { toFailureReport, withoutOldFailures } from '../../../../src/project/judge/failures.ts';
+import { withoutOldFailures } from '../../../../src/project/failure-lines.ts';
+import { toFailureReport } from '../../../../src/project/judge/failures.ts';
 import type { CommandFailure } from '../../../../src/project/results.ts';
 import { OutputReader } from '../../../../src/project/run/output/output-reader.ts';
 

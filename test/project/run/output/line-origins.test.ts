@@ -4,7 +4,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { compareSummaries, failureLinesOf, listErrors } from '../../../../src/project/judge/failures.ts';
+import { failureLinesOf, listErrors } from '../../../../src/project/failure-lines.ts';
+import { compareSummaries } from '../../../../src/project/judge/failures.ts';
 import type { CommandFailure } from '../../../../src/project/results.ts';
 import { OutputReader } from '../../../../src/project/run/output/output-reader.ts';
 

@@ -5,7 +5,7 @@
 import { mkdirSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { listTestNames } from '../../../../src/project/judge/failures.ts';
+import { listTestNames } from '../../../../src/project/failure-lines.ts';
 import { OutputReader } from '../../../../src/project/run/output/output-reader.ts';
 import { useFolder } from '../../../agents/support.ts';
 
