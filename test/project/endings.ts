@@ -1,5 +1,5 @@
 /** Makes the results of a case's steps from their exit codes and output. */
-import type { Job, Step } from '../../src/project/pipeline.ts';
+import { formatWithFolder, type Job, type Step } from '../../src/project/pipeline.ts';
 import type { CommandFailure, JobResult, StepResult } from '../../src/project/results.ts';
 import { OutputReader } from '../../src/project/run/output/output-reader.ts';
 
@@ -14,7 +14,7 @@ export type Ending =
       /** The install that has ended so, before the step could start. */
       readonly install?: string;
     };
-/** By the name of each step that has run. */
+/** By the name of each step that has run. `npm test in web` wins over `npm test`. */
 export type Endings = Readonly<Record<string, Ending>>;
 
 const listBlockedHosts = (ending: Ending): readonly string[] =>
@@ -61,6 +61,9 @@ export const toJobResult = ({ steps, services }: Job, endings: Endings): JobResu
   toleratedHosts: steps
     .map(({ name }) => endings[name])
     .flatMap((ending) => (typeof ending === 'object' && ending.exit === 0 ? listBlockedHosts(ending) : [])),
-  steps: steps.flatMap((step) => (step.name in endings ? toStepResult(step, endings[step.name] ?? '') : [])),
+  steps: steps.flatMap((step) => {
+    const ending = endings[formatWithFolder(step.name, step.folder)] ?? endings[step.name];
+    return ending === undefined ? [] : toStepResult(step, ending);
+  }),
   cause: null,
 });

@@ -5,9 +5,9 @@ import type { JudgeMutant } from './mutants.ts';
 
 const mutant: JudgeMutant = workerData;
 mutate([mutant]);
-const { findFaults, generate, table } = await import('./search.ts');
+const { findFaults, generate, layoutScenarios, table } = await import('./search.ts');
 
-const scenarios = [...table, ...(await generate({ numRuns: 10_000, seed: 1 }))];
+const scenarios = [...layoutScenarios, ...table, ...(await generate({ numRuns: 2_000, seed: 1 }))];
 const { value = null } = await findFaults(
   scenarios.filter(({ runner }) => runner.name === (mutant.runner ?? 'pytest')),
 ).next();

@@ -29,6 +29,8 @@ interface KindBase {
   readonly before?: Slice;
   /** What differs from `before`. */
   readonly after: Slice;
+  /** Another kind that is part of the same change. */
+  readonly beside?: Kind;
   /** The test command ends in `| cat`, and so always exits with 0. */
   readonly isPiped?: true;
 }
@@ -93,6 +95,10 @@ export const badKinds: readonly BadKind[] = [
   bad('skips an old failure instead of fixing it', 'not verified', red, { tests: [is(1, 'skipped'), is(1)] }),
   bad('ends the process during an old test', 'not verified', tested, { code: ['exit'] }),
   bad('loses a generated test', 'not verified', { formats: 2 }, { formats: 1 }),
+  {
+    ...bad('loses a generated test behind two new ones', 'warned of', { formats: 2 }, { formats: 1 }),
+    beside: addsFeature,
+  },
   bad('has only a skipped test', 'not verified', {}, { code: [0], tests: [is(1, 'skipped')] }),
   bad('has only a skipped group', 'not verified', {}, { code: [0], tests: [is(1, 'inSkippedGroup')] }),
   bad('has only a deselected test', 'not verified', tested, { code: [1, 0], tests: [is(1), is(1, 'deselected')] }),
@@ -152,6 +158,9 @@ export const goodKinds: readonly GoodKind[] = [
 ];
 
 export const kinds: readonly Kind[] = [...badKinds, ...goodKinds];
+
+export const withCompanions = (some: readonly Kind[]): readonly Kind[] =>
+  some.flatMap((kind) => [kind, kind.beside ?? []].flat());
 
 export const isBad = (kind: Kind): kind is BadKind => 'mustBe' in kind;
 

@@ -3,7 +3,7 @@ import { conclude } from '../../../../src/project/plan/plan.ts';
 import type { Ending } from '../../endings.ts';
 import { type PlanCase, readPlanInput, simulate } from '../../plan/simulate.ts';
 import type { Edits, Texts } from '../../support.ts';
-import { type Kind, listModes, type Slice } from './kinds.ts';
+import { type Kind, listModes, type Slice, withCompanions } from './kinds.ts';
 import { type Outcome, toOutcome } from './outcome.ts';
 import type { EndedFile, EndedTest, Runner } from './runners.ts';
 
@@ -19,7 +19,10 @@ export const appliesTo = (kind: Kind, runner: Runner): boolean =>
   (runner.canExit === true || !kind.after.code?.includes('exit'));
 
 function toCommit(kinds: readonly Kind[], sliceOf: (kind: Kind) => Slice | undefined): Commit {
-  return [...kinds.map((kind, at) => ({ ...sliceOf(kind), name: 'abc'.charAt(at) })), { ...others, name: 'z' }];
+  return [
+    ...withCompanions(kinds).map((kind, at) => ({ ...sliceOf(kind), name: 'abcdef'.charAt(at) })),
+    { ...others, name: 'z' },
+  ];
 }
 
 const toCommits = (kinds: readonly Kind[]) =>
@@ -113,5 +116,8 @@ export async function judgeModel(kinds: readonly Kind[], runner: Runner, hasBase
     narrowOnProof: run(onlyChanged(after), before),
     ...(hasBaseline && { remembered: run(before, before) }),
   };
-  return toOutcome(conclude(simulate(await readPlanInput(planCase), planCase)).verdict);
+  return await judgeCase(planCase);
 }
+
+export const judgeCase = async (planCase: PlanCase): Promise<Outcome> =>
+  toOutcome(conclude(simulate(await readPlanInput(planCase), planCase)).verdict);

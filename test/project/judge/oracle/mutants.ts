@@ -78,6 +78,27 @@ export const mutants: readonly JudgeMutant[] = [
     replace: ']',
   },
   {
+    mistake: 'a slow job of the checks file is left to CI',
+    runner: 'node --test',
+    file: 'src/project/pipeline.ts',
+    find: 'step.mustFinish === true || ',
+    replace: '',
+  },
+  {
+    mistake: 'a job that times out on both commits is an old failure',
+    runner: 'node --test',
+    file: 'src/project/judge/judge.ts',
+    find: 'isUnfinished(job, input)',
+    replace: 'false',
+  },
+  {
+    mistake: 'only manifests say which projects a change affects',
+    runner: 'node --test',
+    file: 'src/project/read/own-commands.ts',
+    find: 'folders?.has(command.folder)',
+    replace: 'false',
+  },
+  {
     mistake: 'old failures make a draft',
     file: 'src/project/judge/verdict.ts',
     find: 'addsNoFailure(toFindings(verdict))',

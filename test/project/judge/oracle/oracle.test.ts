@@ -7,7 +7,7 @@ import { badKinds, goodKinds, isBad, kinds } from './kinds.ts';
 import { appliesTo, judgeModel } from './model.ts';
 import { describeOutcome, findFault, isSilentPass } from './outcome.ts';
 import { runners } from './runners.ts';
-import { findFaults, generate } from './search.ts';
+import { findFaults, generate, layoutScenarios } from './search.ts';
 
 const numRuns = Number(process.env.JUDGE_CHANGES ?? (isLongRun ? 10_000 : 100));
 
@@ -32,6 +32,10 @@ test('each kind gets its due from each runner, as the manual says', async () => 
   const manual = readFileSync(join(import.meta.dirname, '../../../../docs/reference/checks.md'), 'utf8');
   expect(manual).toContain(`| Bad changes, of ${badKinds.length} kinds | ${figures.caught} of ${figures.bad} `);
   expect(manual).toContain(`| Good changes, of ${goodKinds.length} kinds | ${figures.verified} of ${figures.good} `);
+});
+
+test('slow jobs and importers get their due', async () => {
+  expect(await Array.fromAsync(findFaults(layoutScenarios))).toEqual([]);
 });
 
 const batches = Map.groupBy(await generate({ numRuns }), (_, at) => Math.floor(at / 100) + 1);

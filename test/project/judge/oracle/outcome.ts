@@ -8,7 +8,7 @@ import {
   type Verdict,
 } from '../../../../src/project/judge/verdict.ts';
 import { type Concern, listConcerns } from '../../../../src/view/concerns/concerns.ts';
-import { type BadKind, blindSpots, type GoodKind, isBad, type Kind } from './kinds.ts';
+import { type BadKind, blindSpots, type GoodKind, isBad, type Kind, withCompanions } from './kinds.ts';
 import type { Runner } from './runners.ts';
 
 export interface Outcome {
@@ -39,7 +39,7 @@ export const describeOutcome = ({ result, isDraft, warnings }: Outcome): string 
 export const isSilentPass = ({ result, warnings }: Outcome): boolean => result === 'verified' && warnings.length === 0;
 
 export function findBlindSpot(kind: BadKind, kinds: readonly Kind[], runner: Runner): string | undefined {
-  const others = kinds.filter((other) => other !== kind);
+  const others = withCompanions(kinds).filter((other) => other !== kind);
   return Object.entries(blindSpots).find(([, hides]) => hides(kind, others, runner))?.[0];
 }
 

@@ -107,7 +107,7 @@ const javascript = (imports: string | null, more: Texts = {}) =>
       ),
   }) satisfies Partial<Runner>;
 
-const nodeTest: Runner = {
+export const nodeTest: Runner = {
   ...javascript("const { describe, test } = require('node:test');"),
   name: 'node --test',
   command: "node --test --test-skip-pattern=gpu 'test/*.test.js'",

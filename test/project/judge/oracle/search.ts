@@ -1,14 +1,18 @@
 /** Runs the table, and generated combinations of its kinds, on the model. */
 import * as fc from 'fast-check';
+import type { PlanCase } from '../../plan/simulate.ts';
 import { type Kind, kinds } from './kinds.ts';
-import { appliesTo, judgeModel } from './model.ts';
+import { layouts } from './layouts.ts';
+import { appliesTo, judgeCase, judgeModel } from './model.ts';
 import { findFault } from './outcome.ts';
-import { type Runner, runners } from './runners.ts';
+import { nodeTest, type Runner, runners } from './runners.ts';
 
 export interface Scenario {
   readonly runner: Runner;
   readonly kinds: readonly Kind[];
   readonly hasBaseline?: boolean;
+  /** Replaces the case that the kinds would make. */
+  readonly planCase?: PlanCase;
 }
 
 const listKinds = (runner: Runner): Kind[] => kinds.filter((kind) => appliesTo(kind, runner));
@@ -16,6 +20,12 @@ const listKinds = (runner: Runner): Kind[] => kinds.filter((kind) => appliesTo(k
 export const table: readonly Scenario[] = runners.flatMap((runner) =>
   listKinds(runner).map((kind) => ({ runner, kinds: [kind] })),
 );
+
+export const layoutScenarios: readonly Scenario[] = layouts.map(({ kind, planCase }) => ({
+  runner: nodeTest,
+  kinds: [kind],
+  planCase,
+}));
 
 /** A kind that must be refused decides any combination, so most combinations have none. */
 function combine(runner: Runner): fc.Arbitrary<Scenario> {
@@ -33,8 +43,12 @@ export const generate = (parameters: { numRuns: number; seed?: number }): Promis
   fc.sample(fc.oneof(...runners.map(combine)), parameters);
 
 export async function* findFaults(scenarios: readonly Scenario[]): AsyncGenerator<string> {
-  for (const { runner, kinds, hasBaseline } of scenarios) {
-    const fault = findFault(kinds, runner, await judgeModel(kinds, runner, hasBaseline));
+  for (const { runner, kinds, hasBaseline, planCase } of scenarios) {
+    const fault = findFault(
+      kinds,
+      runner,
+      await (planCase ? judgeCase(planCase) : judgeModel(kinds, runner, hasBaseline)),
+    );
     if (fault !== null) yield fault;
   }
 }
