@@ -70,6 +70,8 @@ async function runScreenLoop(
   const resume = (): void => {
     terminal.open();
     resize();
+    // A suspended process gets no signal if the window changes, and only that signal makes Node read the size again.
+    process.kill(process.pid, 'SIGWINCH');
   };
   const quit = Promise.withResolvers<void>();
   const effectHandlers: Readonly<Record<Exclude<KeyEffect['type'], 'open'>, () => void>> = {

@@ -50,3 +50,17 @@ testOnLinux.each([
   expect(run.output).not.toContain('\x1b[?1049h');
   expect(run.output).toMatch(/Draw the map/);
 });
+
+testOnLinux('fits a window that has changed while the screen was suspended', async () => {
+  await using run = new TerminalRun('status', env, 'echo stopped; read line; fg');
+  await run.shows(/\? help/);
+  run.press('\x1a');
+  await run.shows(/^stopped$/m);
+  run.resize(100, 30);
+  run.press('\r');
+  await waitFor(
+    'the keys are in the last row',
+    () => run.lines[29]?.includes('? help'),
+    () => run.lines,
+  );
+});
