@@ -80,6 +80,8 @@ const attemptJsonSchema = z.object({
   runs: z.int().optional(),
   /** The tokens that the agents' models have read and written. Absent if they do not report that. */
   tokens: z.int().optional(),
+  /** What the agent did last in a run that has failed, oldest first. `count` says how often the run has done that. */
+  lastActions: z.array(z.object({ text: z.string(), count: z.int() })).optional(),
   /** The reviewing agent's share of `costUsd`. `peer` is absent if the review ran on the worker's PC. */
   review: z.object({ agent: z.string(), peer: peerIdSchema.optional(), costUsd: z.number().nonnegative() }).optional(),
   /** The attempt's saved progress. `finished` is true if the agent was done and the checkpoint was ready to publish. */

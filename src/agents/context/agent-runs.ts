@@ -18,6 +18,7 @@ import {
 import { LoginSecrets } from '../executors/login-secrets.ts';
 import { UsageTotals } from '../executors/usage-totals.ts';
 import type { StepDeps } from './deps.ts';
+import { RecentActions } from './recent-actions.ts';
 import { createAgentPathShortener, withShortPaths } from './short-paths.ts';
 
 /** Maximum number of model turns in one agent run. High enough for any issue, but stops an agent that loops. */
@@ -111,6 +112,8 @@ export class AgentRuns {
     const costBeforeUsd = this.taskCostUsd;
     const capUsd = costCapOf(executor, context.limits);
     const isBoundByTask = capUsd === this.#remainingBudgetUsd;
+    const shorten = createAgentPathShortener(sandbox, attemptPaths, runOptions.outputDir);
+    const actions = new RecentActions();
     const clock = new AwakeClock();
     const clockTimer = setInterval(() => clock.tick(), 1_000);
     try {
@@ -118,6 +121,7 @@ export class AgentRuns {
         this.hasAgentStarted = true;
         loginSecrets.update();
         if (event.type === 'usage' && event.outputTokens > 0) onAnswer?.();
+        if (event.type === 'progress') actions.record(event.text);
         const forwarded = isReview ? toReviewEvent(executor, event) : event;
         if (forwarded !== null) this.#onEvent(forwarded);
       });
@@ -127,6 +131,8 @@ export class AgentRuns {
         if (!isReview) this.#onEvent({ type: 'turn-finished' });
       }
       if (outcome.type === 'failed') {
+        const lastActions = isReview ? [] : actions.listLast(shorten);
+        if (lastActions.length > 0) this.#onEvent({ type: 'last-actions', actions: lastActions });
         const isBilledRun = isBilled(executor) || this.taskCostUsd > costBeforeUsd;
         const estimateReason =
           outcome.isAtCostLimit && isBoundByTask
@@ -136,7 +142,7 @@ export class AgentRuns {
         // Only a daily budget is worth a wait. The task's budget is spent for every later attempt too.
         if (reason !== null) return { type: 'failed', reason, isFinal: true };
       }
-      return withShortPaths(outcome, createAgentPathShortener(sandbox, attemptPaths, runOptions.outputDir));
+      return withShortPaths(outcome, shorten);
     } finally {
       clearInterval(clockTimer);
       this.#spentMs += clock.tick();

@@ -2,7 +2,7 @@ import type { GitIdentity } from '../../git/commit/commit.ts';
 import type { CommitFiles } from '../../git/commit-files.ts';
 import type { Cause } from '../../protocol/causes.ts';
 import type { Task } from '../../protocol/record.ts';
-import type { AttemptDetails } from '../../protocol/values/attempt/attempt-details.ts';
+import type { AgentAction, AttemptDetails } from '../../protocol/values/attempt/attempt-details.ts';
 import type { WallMs } from '../../protocol/values/ids.ts';
 import type { TimeLimits } from '../../sandbox/limits/time-limits.ts';
 import type { Confine, LoginNeeds } from '../../sandbox/sandbox.ts';
@@ -142,6 +142,8 @@ export type ExecutorEvent =
       readonly minutes?: number;
       readonly family?: string;
     }
+  /** The main agent's run has failed after these actions. `AgentRuns` sends this event for every executor. */
+  | { readonly type: 'last-actions'; readonly actions: readonly AgentAction[] }
   /** The main agent has finished a turn. `AgentRuns` sends this event for every executor. */
   | { readonly type: 'turn-finished' }
   /**

@@ -23,6 +23,7 @@ import {
   checkpointsText,
   hasLostMajority,
   isEnded,
+  listLastActions,
   mayRunTwice,
   nextRoundWord,
   nextStepText,
@@ -51,6 +52,7 @@ export function listStateRows(
   const review = reviewHint(task, work);
   return [
     ...(result ? cost : []),
+    ...listLastActions(task).flatMap((text) => state('actions', text)),
     ...terminal('latest', work && latestStepText(task, work, nameOf, nowMs)),
     ...terminal(
       'next',
@@ -73,8 +75,8 @@ export function listStateRows(
     ),
     ...state(nextRoundWord(task), retriedAs && `as ${shortTaskId(retriedAs)}`),
     ...state('now', progress && `${progress.text} · ${formatElapsed(nowMs - Date.parse(progress.at))} ago`),
-    // Below "cancelled", this row would read as the reason for that.
-    ...state('why', task.state === 'cancelled' ? null : explainPlacement(task, nameOf)),
+    // Below "failed" or "cancelled", this row would read as the reason for that.
+    ...state('why', isEnded(task) && result === null ? null : explainPlacement(task, nameOf)),
     ...state('saved', checkpointsText(task, nowMs)),
     ...(result ? [] : cost),
     ...state('model', modelsText([task]) ?? (task.model === undefined ? null : `${task.model} (requested)`)),

@@ -157,8 +157,24 @@ export function nextStepText(task: TaskJson, nameOf: PeerNameLookup): string | n
   const dismissHint = `To give up on the task, run \`peer dismiss ${name}\`.`;
   if (task.status === 'needs-answer') return `${answerHint(task, true)} ${dismissHint}`;
   if (task.status !== 'failed' || task.pruned === true) return stoppedWorkText(task);
-  return savedWorkText(task, nameOf) ?? `To try again, run \`peer retry ${name}\`. ${dismissHint}`;
+  const retryHint = savedWorkText(task, nameOf) ?? `To try again, run \`peer retry ${name}\`. ${dismissHint}`;
+  return wasStuck(task) ? `${stuckText} To add one, run \`peer retry ${name} HINT\`. ${retryHint}` : retryHint;
 }
+
+const lastActionsOf = ({ state, question, attempts }: TaskJson) =>
+  (state === 'failed' && question === null && attempts.at(-1)?.lastActions) || [];
+
+/** Lists what the agent did before it failed, as in `` `Bash npm test` (300 times) ``. */
+export const listLastActions = (task: TaskJson): readonly string[] =>
+  lastActionsOf(task).map(({ text, count }) => `${inlineCode(text)}${count > 1 ? ` (${count} times)` : ''}`);
+
+/** Ordinary work also repeats a command, such as that of the tests, but not this often. */
+const stuckCount = 10;
+
+/** Whether the agent was going in circles when it failed. */
+export const wasStuck = (task: TaskJson): boolean => lastActionsOf(task).some(({ count }) => count >= stuckCount);
+
+export const stuckText = 'The agent kept repeating itself, and will probably do so again without a hint.';
 
 /** Says how to get a cancelled task's work, or returns null. After a new start, only the id still means that work. */
 export function stoppedWorkText({ id, stoppedWorkUntil, retriedAs }: TaskJson, offersRetry = true): string | null {

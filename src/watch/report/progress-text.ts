@@ -21,7 +21,7 @@ import { adviseOnAgentWait, isSubstitute, modelsText } from '../../view/text/mod
 import { describeProposal } from '../../view/text/parts-text.ts';
 import { needsPermission, permissionHint, permissionReason } from '../../view/text/permission-text.ts';
 import { findAgentWait, isTakenOverSoon, needsUserAction } from '../../view/text/placement/wait-reason.ts';
-import { isEnded, unchangedText } from '../../view/text/task-text.ts';
+import { isEnded, listLastActions, stuckText, unchangedText, wasStuck } from '../../view/text/task-text.ts';
 import type { Work } from '../../view/work.ts';
 import { awaitsOtherPc, lastMessageOf, needsFix } from '../../view/work.ts';
 import { planHint, planIntro, planSeparator } from '../conversation/read/edited-plan.ts';
@@ -132,7 +132,7 @@ function formatMergeWait(pull: PullJson): string | null {
  * work, because a label does not subscribe them to the issue.
  */
 export function formatNotice(task: TaskJson): string {
-  return `**issue-mesh** ${formatProblem(task)}${formatProposal(task)}\n\n${formatHint(task)}${formatPlan(task)}${formatMention(task.trigger?.by)}`;
+  return `**issue-mesh** ${formatProblem(task)}${formatLastActions(task)}${formatProposal(task)}\n\n${formatHint(task)}${formatPlan(task)}${formatMention(task.trigger?.by)}`;
 }
 
 /** Formats the comment with the last message of an agent that has changed nothing. */
@@ -152,6 +152,13 @@ function formatAnswer({ text, isApproval }: Answer): string {
 export function formatPastNotice(task: TaskJson, answer: Answer | null): string {
   const heading = answer === null ? '**No action is needed anymore.**' : formatAnswer(answer);
   return `${heading}\n\nOriginal message: **issue-mesh** ${formatProblem(task)}${formatPlan(task)}`;
+}
+
+function formatLastActions(task: TaskJson): string {
+  const items = listLastActions(task).map((text) => `- ${sanitizeLine(text)}`);
+  if (items.length === 0) return '';
+  const advice = wasStuck(task) ? `\n\n${stuckText} To add one, comment \`/peer retry\` followed by your hint.` : '';
+  return `\n\nThe agent’s last actions:\n\n${items.join('\n')}${advice}`;
 }
 
 const formatProposal = ({ parts }: TaskJson): string =>

@@ -162,3 +162,18 @@ test('a question comes with all that leads to it, also after its answer', () => 
   for (const text of [formatNotice(task), formatPastNotice(task, null)])
     expect(text).toContain('> 1. Round.\n> 2. Count cents.\n> \n> Which one?');
 });
+
+test.each([
+  [300, true],
+  [2, false],
+])('a failure after %i equal commands shows them, on the issue and in `peer task`', (count, advisesHint) => {
+  const failure = taskIn({ name: 'failed', reason: 'the agent was not done after 300 turns' });
+  const lastActions = [{ text: 'Bash npm test @anna', count }];
+  const bids = [{ peer: worker, score: 1, parts: {}, declined: null, decline: null }];
+  const task = { ...failure, worker, bids, attempts: failure.attempts.map((one) => ({ ...one, lastActions })) };
+  for (const text of [formatNotice(task), describeTask(task, () => 'desktop')]) {
+    expect(text).toContain(`\`Bash npm test @anna\` (${count} times)`);
+    expect(text.includes('without a hint')).toBe(advisesHint);
+    expect(text).not.toMatch(/^why /m);
+  }
+});

@@ -46,6 +46,8 @@ export class AttemptReporter {
         return this.reportProgress(`warning: ${event.text}`);
       case 'denied':
         return this.reportProgress(`not allowed: ${event.tool}, ${event.detail}`);
+      case 'last-actions':
+        return this.usage.reportDetails({ lastActions: [...event.actions] });
       case 'turn-finished':
         return this.usage.record(event);
       default:

@@ -2,6 +2,13 @@ import { z } from 'zod';
 import { peerIdSchema } from '../ids.ts';
 import { costSchema, modelSchema } from '../schemas.ts';
 
+/** With their keys and counts, the actions then take at most 215 of the `Limits.unknownFields` bytes. */
+export const actionLimits = { count: 3, length: 50, totalBytes: 150 } as const;
+
+/** One line of an agent's progress, such as `Bash npm test`, and how often the run has had that line. */
+const agentActionSchema = z.object({ text: z.string().max(actionLimits.length), count: z.int().positive() });
+export type AgentAction = z.infer<typeof agentActionSchema>;
+
 /** Optional details that a worker reports about an attempt. New fields must fit in `Limits.unknownFields` bytes. */
 export const attemptDetailsShape = {
   /** The last model that the agent used, if it reported one. */
@@ -26,6 +33,8 @@ export const attemptDetailsShape = {
   runs: z.int().positive().optional().catch(undefined),
   /** The tokens that the agents' models have read and written, if they report that. */
   tokens: z.int().nonnegative().optional().catch(undefined),
+  /** What the agent did last in a run that has failed, oldest first. */
+  lastActions: z.array(agentActionSchema).max(actionLimits.count).optional().catch(undefined),
 };
 export type AttemptDetails = z.infer<z.ZodObject<typeof attemptDetailsShape>>;
 
@@ -41,6 +50,7 @@ export const pickAttemptDetails = ({
   onlyWorkflows,
   runs,
   tokens,
+  lastActions,
 }: AttemptDetails): AttemptDetails => ({
   ...(model !== undefined && { model }),
   ...(review !== undefined && { review }),
@@ -52,4 +62,5 @@ export const pickAttemptDetails = ({
   ...(onlyWorkflows !== undefined && { onlyWorkflows }),
   ...(runs !== undefined && { runs }),
   ...(tokens !== undefined && { tokens }),
+  ...(lastActions !== undefined && { lastActions }),
 });
