@@ -40,7 +40,7 @@ import { defaultBudgetUsd } from '../../src/protocol/task/budget.ts';
 import { defaultTiming } from '../../src/protocol/timing.ts';
 import { Limits } from '../../src/protocol/values/limits.ts';
 import { minFreeBytes as minFreeMemoryBytes } from '../../src/sandbox/limits/limits.ts';
-import { attentionPeriodMs, pullTrackingMs } from '../../src/view/groups.ts';
+import { pullTrackingMs, replyPeriodMs } from '../../src/view/groups.ts';
 import { maxCommandAgeMs } from '../../src/watch/commands/horizon.ts';
 import { maxOpinionBytes } from '../../src/watch/conversation/opinions.ts';
 import { maxBodyBytes as maxMentionBytes, maxMentions } from '../../src/watch/conversation/read/linked-issues.ts';
@@ -161,7 +161,7 @@ ${Object.values(EvidenceLimits)
 
 | Data | Retention |
 | --- | --- |
-| A failed task or a question in the list "Needs you" of \`peer status\` | [${duration(attentionPeriodMs)}](../guides/monitoring.md#see-all-work) |
+| A question, a plan or a failed task in the list "Needs you" of \`peer status\` | [${duration(replyPeriodMs)}](../guides/morning.md#if-you-leave-an-item-for-later) |
 | Cached information about checks | ${duration(maxCheckCacheAgeMs)} |
 | An agent's saved work and conversation | ${duration(defaultTiming.savedWorkRetentionMs)} |
 | Agent logs | ${duration(logRetentionMs)}, and at most ${size(maxTotalLogBytes)} |

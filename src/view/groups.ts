@@ -1,4 +1,5 @@
 import { type QueuedTask, queueOrderOf } from '../election/placement/queue.ts';
+import { defaultTiming } from '../protocol/timing.ts';
 import { findPendingMove } from './task/attempts.ts';
 import type { TaskJson } from './task-json.ts';
 import { findRepairState, isApprovedButBlocked, isMerging, type Work } from './work.ts';
@@ -37,7 +38,9 @@ export interface WorkRow {
   readonly part?: NonNullable<Work['parts']>[number] & { readonly parent: Work };
 }
 
-/** How long a failure stays in "Needs you". A failure on Friday evening is still shown on Monday. */
+/** How long a question, a plan or a failure stays in "Needs you": as long as a reply can continue its saved work. */
+export const replyPeriodMs = defaultTiming.savedWorkRetentionMs;
+/** How long a result is new. A branch without a pull request from Friday evening is still shown on Monday. */
 export const attentionPeriodMs = 3 * 24 * 3_600_000;
 /**
  * How long the mesh tracks an open pull request. After this time, no PC polls the pull request and it no longer counts
@@ -89,7 +92,10 @@ function groupOf(work: Work, nowMs: number): GroupName {
   const isTracked = pull !== null && !(nowMs - Date.parse(pull.unknownSince ?? '') > pullTrackingMs);
   // It was merging at a poll that is long past, so it needs the next poll, and no review.
   if (isTracked && pull.placeInLine !== undefined && !pull.stopped && waitsFor === 'review') return 'waiting';
-  if (nowMs - Date.parse(changedAt) < attentionPeriodMs && waitsFor !== 'request')
+  const ageMs = nowMs - Date.parse(changedAt);
+  // A pruned task can be neither continued nor dismissed.
+  const awaitsReply = (waitsFor === 'answer' || waitsFor === 'approval' || waitsFor === 'retry') && !current.pruned;
+  if (ageMs < (awaitsReply ? replyPeriodMs : attentionPeriodMs) && waitsFor !== 'request')
     return waitsFor === 'review' ? 'review' : 'person';
   // The mesh cannot tell whether a git server has merged a plain branch, so an old one counts as ended.
   if (!isTracked) return 'ended';

@@ -87,6 +87,19 @@ it('a pull request that nobody has looked at for two weeks is not to be reviewed
   });
 });
 
+it.each<[string, Partial<TaskJson>]>([
+  ['a question', { question: 'Which green?' }],
+  ['a plan', { question: 'Do you approve my plan?', plan: 'Paint it.' }],
+  ['a failure', {}],
+])('%s needs the user for 14 days, unless its task is pruned', (_, more) => {
+  const endedOn = (day: string): TaskJson =>
+    task(day, 1, { ...failed, ...more, createdAt: `2026-02-${day}T13:00:00.000Z` });
+  expect(namesIn(endedOn('17'), endedOn('18'), { ...endedOn('25'), pruned: true })).toEqual({
+    person: ['18'],
+    ended: ['25', '17'],
+  });
+});
+
 it('an issue that was tried again is listed once', () => {
   const again = task('again', 2, { round: 2, state: 'assigned' });
   expect(namesIn(task('first', 1, { key: again.key, state: 'failed', retriedAs: again.id }), again)).toEqual({

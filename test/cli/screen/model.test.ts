@@ -37,7 +37,7 @@ describe('the tasks', () => {
     const rejected = { why: { code: 'login-rejected', login: 'api-key', said: 'no' } as const, until: null, count: 1 };
     const busy = { why: { code: 'busy', running: 1, capacity: 1 } as const, until: null, count: 1, names: ['attic'] };
     const state = stateWith(
-      task('ended long ago', { state: 'failed', createdAt: '2026-03-01T05:06:06.000Z' }),
+      task('ended long ago', { state: 'failed', createdAt: '2026-02-18T05:06:06.000Z' }),
       task('done', { state: 'cancelled', createdAt: '2026-03-02T00:00:00.000Z' }),
       task('retried', {
         state: 'failed',
