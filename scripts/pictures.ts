@@ -3,7 +3,7 @@
  *
  * - `screen` needs `claude`, `codex`, bubblewrap and openssl.
  * - `pull-request` needs Gitea, Chromium, Postgres, bubblewrap and pngquant. It uses the font Inter if that is installed.
- * - `demo` needs nothing.
+ * - `demo` and `inbox` need nothing.
  *
  * `docs/images/page.png` is one of the screenshots of `test/e2e/status/page.test.ts`.
  */
@@ -13,6 +13,7 @@ import { openDemoMesh } from './demo/mesh.ts';
 import { type SampleIssue, sampleIssues } from './demo/sample.ts';
 import { signalled } from './demo/signalled.ts';
 import { solve } from './demo/solve.ts';
+import { drawInbox } from './pictures/inbox.ts';
 import { drawPullRequest } from './pictures/pull-request.ts';
 import { drawScreen } from './pictures/screen.ts';
 import { terminalSvg } from './pictures/terminal-svg.ts';
@@ -50,6 +51,7 @@ function colourOf(line: string): string {
 
 const pictures: Readonly<Record<string, (opened: AsyncDisposableStack) => Promise<void>>> = {
   screen: async (opened) => save('screen.svg', await drawScreen(opened)),
+  inbox: async (opened) => save('inbox.svg', await drawInbox(opened)),
   'pull-request': drawPullRequest,
   demo: drawDemo,
 };

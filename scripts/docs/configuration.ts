@@ -74,6 +74,8 @@ const stateFolder: Readonly<Record<Exclude<keyof Home, 'folder'>, string>> = {
   lastOptions: 'The options of the last `peer start`, which the next start reuses. `config.json` overrides them.',
   log: 'The log of a peer that was started with `--background`.',
   apiToken: 'The token for the [HTTP API](api.md#authentication). Delete it to get a new one.',
+  unsentTexts:
+    'The texts that you have typed in `peer inbox` or `peer merge`, and have not sent. You can delete this folder.',
   signInSalt:
     'A value that `peer status --sign-out` changes to sign all devices out. Do not delete this file, or devices that you have signed out may get access again.',
   costs: 'The costs of the last year.',

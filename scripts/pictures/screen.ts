@@ -118,7 +118,7 @@ export async function drawScreen(opened: AsyncDisposableStack): Promise<string> 
     await shows(new RegExp(`Working ${index + 1}`));
   }
   await submit(7);
-  await shows(/(?: 1\/1 .*){3}To review 3\n.*Working 3\n.*Waiting 1\n[^\n]* busy\n/s);
+  await shows(/(?: 1\/1 .*){3}To review 3.*.*Working 3\n.*Waiting 1\n[^\n]* busy\n/s);
   // The picture ends above the details pane, which a new reader does not need.
   const dividerRow = run.lines.findIndex((line) => line.startsWith('── '));
   if (dividerRow < 0) throw new Error(`the screen has no details pane:\n${run.lines.join('\n')}`);

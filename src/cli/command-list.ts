@@ -37,9 +37,13 @@ export const commandGroups: Readonly<Record<string, Readonly<Record<string, Comm
       summary: 'show all PCs and all current work',
       load: async () => (await import('./commands/status.ts')).addStatusCommand,
     },
+    inbox: {
+      summary: 'answer, approve, retry and merge all that waits for you',
+      load: async () => (await import('./inbox/commands.ts')).addInboxCommand,
+    },
     merge: {
       summary: 'review finished work, and approve its merge',
-      load: async () => (await import('./merge/command.ts')).addMergeCommand,
+      load: async () => (await import('./inbox/commands.ts')).addMergeCommand,
     },
   },
   'Follow the work:': {

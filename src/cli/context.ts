@@ -4,6 +4,12 @@ import { ControlClient } from '../peer/control/client.ts';
 import { locateHome } from '../peer/home/home.ts';
 import { socketPath } from '../peer/home/socket.ts';
 
+/** A text, and how its prompt has ended: with Enter, with the key for the editor, or with Ctrl-C. */
+export interface TypedText {
+  readonly text: string;
+  readonly end: 'send' | 'editor' | 'cancel';
+}
+
 /** The environment and I/O that a command runs with. */
 export interface Context extends ProcessContext {
   readonly input: () => AsyncIterable<Uint8Array>;
@@ -15,8 +21,8 @@ export interface Context extends ProcessContext {
   readonly ask: ((question: string) => Promise<string>) | null;
   /** Prompts for one of the `keys`, without Enter. Resolves to null after Ctrl-C. Absent if stdin is not a terminal. */
   readonly askKey?: ((question: string, keys: readonly string[]) => Promise<string | null>) | undefined;
-  /** Prompts for a text, which may be pasted and have several lines. Absent if stdin is not a terminal. */
-  readonly askText?: ((question: string) => Promise<string>) | undefined;
+  /** Lets the user continue `start`, also with several pasted lines. Absent if stdin is not a terminal. */
+  readonly askText?: ((start: string) => Promise<TypedText>) | undefined;
   /** Set by `peer run` if its peer stops with the command, so that `peer answer` and `peer retry` will find none. */
   readonly isPeerTemporary?: boolean;
   /** Sets the exit code without stopping the command. */

@@ -47,8 +47,8 @@ export async function main(args: readonly string[]): Promise<void> {
     err: (text) => writeStderr(wrapLines(text, terminalWidth(process.stderr))),
     ask: process.stdin.isTTY === true ? ask : null,
     ...(process.stdin.isTTY === true && {
-      askKey: async (...args) => (await import('./merge/ask-key.ts')).askKey(...args),
-      askText: async (question) => (await import('./merge/ask-text.ts')).askText(question),
+      askKey: async (...args) => (await import('./prompts/ask-key.ts')).askKey(...args),
+      askText: async (start) => (await import('./prompts/ask-text.ts')).askText(start),
     }),
   });
   // Exit explicitly: an open handle must not keep a finished command alive.

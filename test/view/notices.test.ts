@@ -87,7 +87,7 @@ describe('issues that wait without a task', () => {
 
 describe('an answer without a change', () => {
   const listNews = (...tasks: readonly TaskJson[]) => piecesOfWork(tasks).flatMap((work) => newsOf(work) ?? []);
-  const needsYou = /Needs you 1 *\n.*Round to cents +no change · close it to unblock others/;
+  const needsYou = /Needs you 1.*\n.*Round to cents +no change · close it to unblock others/;
 
   it('is news under one topic, whether or not it blocks other issues', () => {
     expect(listNews(answer)).toMatchObject([{ event: 'finished', topic: answer.id }]);

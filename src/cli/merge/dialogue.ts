@@ -1,25 +1,29 @@
 /** Shows one result, and asks what to do with it. */
 import { limitList, sanitizeLine } from '../../base/console-text.ts';
-import type { PeerNameLookup } from '../../view/text/task-text.ts';
-import { openInBrowser } from '../browser.ts';
+import { stateTexts } from '../../view/text/status-label.ts';
 import type { Context } from '../context.ts';
-import { toExitReport } from '../errors.ts';
+import { planLines } from '../output/describe-task.ts';
 import { withProgress } from '../output/progress.ts';
+import { describeNextBudget } from '../prompts/budget.ts';
+import { choose, type Leave } from '../prompts/choose.ts';
+import { keptTextNote, reportFailedKey, sendReply } from '../prompts/send-reply.ts';
+import { UnsentText } from '../prompts/unsent-text.ts';
 import { listNews, type ReviewState } from './findings.ts';
 import { findObstacle } from './obstacles.ts';
 import type { Review } from './review.ts';
-import { maxReviewedDiffBytes } from './session.ts';
+import { type FoundWork, maxReviewedDiffBytes, type ReviewSession } from './session.ts';
 import { formatFindings, formatSummary } from './summary.ts';
 
-export type Answer = 'approved' | 'changed' | 'skipped' | 'quit' | 'interrupted';
+export type Answer = 'approved' | 'changed' | Leave;
 
 /** @throws CliError and ForgeError, as `Review` does. */
 export async function showAndAsk(
-  context: Context,
+  { context, client }: ReviewSession,
   review: Review,
+  { work: { id }, nameOf, peers }: FoundWork,
   position: string,
-  nameOf: PeerNameLookup,
 ): Promise<Answer> {
+  const unsent = new UnsentText(context, id);
   let isPartial = false;
   const show = async (isWhole = false): Promise<void> => {
     const heading = sanitizeLine(`${position}${review.heading}`);
@@ -35,82 +39,63 @@ export async function showAndAsk(
         `The diff is too large: you have seen only its first ${maxReviewedDiffBytes / 1024 ** 2} MiB. Not shown in full: ${sanitizeLine(limitList(omittedPaths, 5).join(', '))}. To read the rest, press o.`,
       );
   };
-  await show();
-  for (;;) {
-    const shown = await review.state;
-    const answer = await ask(context, review, shown, isPartial);
-    if (answer === 'whole-diff') {
-      await show(true);
-      continue;
-    }
-    if (answer !== 'merge') return answer;
+  /** Reads the pull request again, and shows what is new. Returns null if anything is. */
+  const readUnlessChanged = async (shown: ReviewState, refusal: string): Promise<ReviewState | null> => {
     const current = await withProgress(context, 'reading the pull request again', review.reload());
     const { pull } = current;
-    const news = listNews(shown, current);
     if (pull.head !== shown.pull.head || pull.base !== shown.pull.base) {
       const change = pull.head === shown.pull.head ? 'another base branch' : 'a new commit';
-      context.err(`Nothing is approved yet, because the pull request has ${change}.`);
+      context.err(`${refusal}, because the pull request has ${change}.`);
       await show();
       // The pager has covered the line above.
       context.err(`This is the pull request with ${change}.`);
-    } else if (news.length > 0) {
-      context.err(
-        ['Nothing is approved yet, because this is new:', ...formatFindings(news, context.columns)].join('\n'),
-      );
-    } else if (findObstacle(current) === null) {
-      await review.approve();
-      return 'approved';
+      return null;
     }
+    const news = listNews(shown, current);
+    if (news.length === 0) return current;
+    context.err([`${refusal}, because this is new:`, ...formatFindings(news, context.columns)].join('\n'));
+    return null;
+  };
+  /** Returns false if nothing was sent. */
+  const askForChange = async (shown: ReviewState): Promise<boolean> => {
+    const budget = describeNextBudget(shown.work.origin, peers);
+    if (budget !== null) context.err(budget);
+    const answer = await unsent.ask('What should the agent change?');
+    if (answer === null) return false;
+    const work = (await readUnlessChanged(shown, 'Nothing was sent'))?.work;
+    if (work?.current.id === shown.work.current.id) {
+      await sendReply(context, client, { work, request: { answer }, confirmation: 'Asked for the change.', unsent });
+      return true;
+    }
+    const state = work && stateTexts(work, nameOf, Date.now()).join(' · ');
+    if (state !== undefined) context.err(sanitizeLine(`Nothing was sent, because the work has gone on: ${state}`));
+    context.err(keptTextNote);
+    return false;
+  };
+  await show();
+  if (unsent.text !== '') context.err(['Your earlier text:', ...planLines(unsent.text, context.columns)].join('\n'));
+  for (;;) {
+    const shown = await review.state;
+    const choice = await ask(context, shown, isPartial);
+    if (choice === 'diff') await show(true);
+    else if (choice === 'change') {
+      if (await askForChange(shown).catch((error) => reportFailedKey(context, error, unsent))) return 'changed';
+    } else if (choice === 'merge') {
+      const current = await readUnlessChanged(shown, 'Nothing is approved yet');
+      if (current === null || findObstacle(current) !== null) continue;
+      await review.approve();
+      await unsent.discard();
+      return 'approved';
+    } else return choice;
   }
 }
 
 /** Offers only the keys that work. */
-async function ask(
-  context: Context,
-  review: Review,
-  state: ReviewState,
-  isPartial: boolean,
-): Promise<Exclude<Answer, 'approved'> | 'merge' | 'whole-diff'> {
-  const { url } = state.pull;
+function ask(context: Context, state: ReviewState, isDiffPartial: boolean) {
   const obstacle = findObstacle(state);
   const hasApproval = state.preview.isApproved;
-  const mayApprove = obstacle === null && !hasApproval;
   if (hasApproval) context.err('This pull request is already approved.');
   else if (obstacle !== null) context.err(`You cannot approve this here, because ${sanitizeLine(obstacle)}.`);
-  const question = `${mayApprove ? '[m]erge, ask' : 'Ask'} for a [c]hange, ${isPartial ? 'whole [d]iff, ' : ''}[s]kip, [o]pen, [q]uit? `;
-  const keys = [...(mayApprove ? 'm' : ''), ...(isPartial ? 'd' : ''), ...'csoq'];
-  for (;;) {
-    switch (await context.askKey?.(question, keys)) {
-      case 'm':
-        return 'merge';
-      case 'c':
-        if (await askForChange(context, review)) return 'changed';
-        break;
-      case 'd':
-        return 'whole-diff';
-      case 's':
-        return 'skipped';
-      case 'o':
-        context.err(sanitizeLine(url));
-        if (!(await openInBrowser(url, context.env))) context.err('No browser was found on this PC.');
-        break;
-      case 'q':
-        return 'quit';
-      default:
-        return 'interrupted';
-    }
-  }
-}
-
-/** Returns false if nothing was sent. The person's words then stay on the screen, and the question comes again. */
-async function askForChange(context: Context, review: Review): Promise<boolean> {
-  const text = (await context.askText?.('What should the agent change? '))?.trim();
-  if (!text) return false;
-  try {
-    for (const line of await review.requestChange(text)) context.err(sanitizeLine(line));
-    return true;
-  } catch (error) {
-    context.err(sanitizeLine(`peer: the request was not sent: ${toExitReport(error, 'merge').message}`));
-    return false;
-  }
+  const actions = obstacle === null && !hasApproval ? (['merge', 'change'] as const) : (['change'] as const);
+  return choose<'merge' | 'change'>(context, actions, { url: state.pull.url, isDiffPartial });
 }

@@ -63,6 +63,7 @@ export function listFindings(state: ReviewState): readonly Finding[] {
     ...listStepFindings(state),
     ...listBotFindings(state),
     describeCi(state),
+    ...listFailedCheckLinks(state),
     ...listOverlapNotes(state),
     ...listWarnings(state),
     ...listReasons(state),
@@ -231,6 +232,12 @@ function describeCi({ pull, preview: { inheritedChecks, missingChecks } }: Revie
   const plain = pull.checks.length === 0 ? 'no check has reported' : outcome;
   return { label: 'CI', text: parts.join(' · ') || plain, id: 'CI', isPassing: true };
 }
+
+const listFailedCheckLinks = ({ pull }: ReviewState): readonly Finding[] =>
+  limitList(
+    pull.checks.filter(isFailing).flatMap(({ name, url }) => (url ? `${inlineCode(name, 80)}: ${url}` : [])),
+    5,
+  ).map((text) => ({ label: 'CI', text, isPassing: true }));
 
 const toWarning = (text: string): Finding => ({ label: 'warning', text });
 

@@ -6,7 +6,6 @@ import type { Diff } from '../../daemon/work/diff.ts';
 import { nullIfFailed } from '../../forge/errors.ts';
 import { ControlError } from '../../peer/control/errors.ts';
 import type { CommitId } from '../../protocol/values/ids.ts';
-import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { MergePreview } from '../../view/merge-preview.ts';
 import { workTitleOf } from '../../view/task/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
@@ -136,19 +135,6 @@ export class Review {
     const unseen = findUnseen(state, received);
     if (unseen !== null) throw failedError(`${unseen}. To read it and decide, run \`peer merge ${number}\``);
     await this.approve();
-  }
-
-  /** Sends the same request as `peer answer`. Returns what the peer says about it. */
-  async requestChange(answer: string): Promise<readonly string[]> {
-    const reply = await this.#session.client.call('retry', { id: this.#read.work.current.id, body: { answer } });
-    if (reply.type === 'refused') throw failedError(reply.reason);
-    const isStored = reply.type !== 'pending' && reply.type !== 'note-pending';
-    return [
-      isStored
-        ? `Asked for the change. To follow the agent, run \`peer logs ${shortTaskId(reply.task)} --follow\`.`
-        : 'The request waits for other PCs. Keep this peer running.',
-      ...(('notes' in reply && reply.notes) || []),
-    ];
   }
 }
 

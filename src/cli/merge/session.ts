@@ -1,5 +1,5 @@
 /**
- * What the reviews of one `peer merge` share: the person's account, and the next diff, which loads while the person reads.
+ * What the items of one walk share: the person's account, and the next diff or issue, which loads while the person reads.
  * A diff follows from its two commits, so it cannot be outdated.
  */
 
@@ -10,8 +10,11 @@ import type { ControlClient } from '../../peer/control/client.ts';
 import type { WatchJson } from '../../peer/control/schemas/watch.ts';
 import type { LineageJson, WorkJson } from '../../peer/control/schemas/work.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
+import { parseIssueKey } from '../../protocol/values/task-key.ts';
+import type { PeerJson } from '../../view/peer-json.ts';
 import { describeMergeByHand } from '../../view/text/merge/by-hand.ts';
 import { referenceOf } from '../../view/text/task-name.ts';
+import type { PeerNameLookup } from '../../view/text/task-text.ts';
 import { findOpeningStep, type Work } from '../../view/work.ts';
 import type { Context } from '../context.ts';
 import { findWatch } from '../forge/is-watched.ts';
@@ -21,6 +24,9 @@ import { EndedPullError } from './pull-state.ts';
 /** About 25,000 lines. */
 export const maxReviewedDiffBytes = 1024 ** 2;
 
+/** The issue is only a reminder, so a slow forge must not hold up the question. */
+const issueTimeoutMs = 5_000;
+
 export interface ReviewFacts {
   readonly number: number;
   readonly repository: WorkJson['repository'];
@@ -29,11 +35,13 @@ export interface ReviewFacts {
   readonly approver: Approver;
 }
 
-/** A result, and what the peer knows at the same moment. */
+/** A piece of work, and what the peer knows at the same moment. */
 export interface FoundWork {
   readonly work: Work;
   readonly pieces: readonly Work[];
   readonly watches: readonly WatchJson[];
+  readonly peers: readonly PeerJson[];
+  readonly nameOf: PeerNameLookup;
 }
 
 export const formatDiffHint = ({ published, origin }: Work): string =>
@@ -46,6 +54,7 @@ export class ReviewSession implements AsyncDisposable {
   readonly #approvers = new Map<string, Approver>();
   /** Null for a diff that has failed to load. */
   readonly #diffs = new Map<string, Promise<Diff | null>>();
+  readonly #issues = new Map<string, Promise<string>>();
   readonly #preloads: Promise<void>[] = [];
   readonly #closing = new AbortController();
 
@@ -98,6 +107,25 @@ export class ReviewSession implements AsyncDisposable {
       3,
     );
     return diff;
+  }
+
+  /** Reads the text of the work's issue with the peer's credentials. Empty if there is no issue that the peer can read. */
+  loadIssue({ origin: { key, repository } }: Work): Promise<string> {
+    const number = parseIssueKey(key)?.number;
+    if (number === undefined) return Promise.resolve('');
+    const [owner = '', name = ''] = repository.split('/');
+    return this.#issues.getOrInsertComputed(key, () =>
+      this.client
+        .call('forgeIssue', { body: { owner, name, number, allComments: false }, timeoutMs: issueTimeoutMs })
+        .then(
+          ({ text }) => text,
+          () => '',
+        ),
+    );
+  }
+
+  preloadIssue(work: Work): void {
+    this.loadIssue(work);
   }
 
   /** Ignores a failure, because the review of that result tries again, and reports it. */

@@ -27,13 +27,16 @@ export const formatFindings = (findings: readonly Finding[], columns: number | n
 const issueStart = { maxLines: 10, maxLength: 800 };
 
 /** Reminds the reviewer of what was asked for. */
-export function formatIssueStart({ number, title, body }: Issue, columns: number | null): string {
+export const formatIssueStart = ({ number, title, body }: Issue, columns: number | null): string =>
+  [sanitizeLine(`Issue #${number}: ${title}`), ...quoteIssueStart(body, columns)].join('\n');
+
+export function quoteIssueStart(body: string, columns: number | null): readonly string[] {
   const lines = visibleText(body)
     .split(/\r?\n/)
     .filter((line) => line.trim() !== '');
   const kept = lines.length > issueStart.maxLines ? [...lines.slice(0, issueStart.maxLines), '…'] : lines;
   const start = clip(kept.join('\n'), issueStart.maxLength);
-  return [sanitizeLine(`Issue #${number}: ${title}`), ...(start === '' ? [] : planLines(start, columns))].join('\n');
+  return start === '' ? [] : planLines(start, columns);
 }
 
 /** Formats all that is known for and against the merge. */

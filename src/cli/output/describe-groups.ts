@@ -23,6 +23,8 @@ const titleWidthRatio = 0.5;
 /** A task's id, and two gaps between the columns. */
 const idAndGapsWidth = 12;
 
+const inboxHint = 'To go through all that waits for you, run `peer inbox`.';
+
 interface MeshFacts extends Pick<MeshStatus, 'waitingIssues'> {
   /** The mesh's notices that appear under "Needs you" (the `person` group). */
   readonly alerts?: readonly string[];
@@ -79,6 +81,7 @@ export function describeGroups(
   return joinSections(groups.some(({ name }) => name === 'person') ? [] : alertsOnlySection, ...sections, [
     ...footnotes,
     ...actionHints(blockedTasks, terminalWidth),
+    ...(groups.some(({ name }) => name === 'person' || name === 'review') ? [inboxHint] : []),
     ...truncationHint,
   ]);
 }

@@ -188,11 +188,14 @@ const minTitleWidth = 12;
 /** For a title next to a question or an error, which may be too long for any line. */
 const readableTitleWidth = 24;
 
+/** The screen is read-only, so it names the command that acts. */
+const screenNotes: typeof groupNotes = { ...groupNotes, person: 'run `peer inbox`', review: 'run `peer inbox`' };
+
 function renderTaskLine(state: ScreenState, row: TaskRow, sharedWidth: number, titleColumnWidth: number): Line {
   if (row.id === null)
     return [
       span(` ${groupHeadings[row.group]}`, 'bold', ...(row.group === 'person' ? (['red'] as const) : [])),
-      span(` ${[row.count, groupNotes[row.group]].filter(Boolean).join(factSeparator)}`, 'dim'),
+      span(` ${[row.count, screenNotes[row.group]].filter(Boolean).join(factSeparator)}`, 'dim'),
     ];
   const { text, tone, facts } = rowLabel(row, state.nameOf, state.nowMs);
   const { work } = row;

@@ -69,7 +69,7 @@ const keyHelp: readonly (readonly [keys: string, what: string])[] = [
 ];
 
 const helpNotes = [
-  'This screen is read-only. To act on a task, run `peer merge`, `peer answer`, `peer retry`, `peer cancel` or `peer adopt` in another terminal, with the issue number or the task ID.',
+  'This screen is read-only. To answer, approve, retry or merge, run `peer inbox`. To stop a task, run `peer cancel` with the issue number or the task ID.',
   'To print the status once, run `peer status | cat`. For scripts, use `peer status --json`.',
 ];
 

@@ -85,11 +85,17 @@ export function newsOf(work: Work): News | null {
       return newsOfWaitingTask(work);
     case 'fix':
     case 'review':
-      return newsOfResult(work);
+      return withInboxHint(work, newsOfResult(work));
     default:
       return newsOfEnd(work);
   }
 }
+
+/** The hint is in parentheses, so that no full stop touches the URL before it. */
+const withInboxHint = (work: Work, news: News | null): News | null =>
+  news === null || work.pull === null || isMerging(work) || news.sharedCause !== undefined
+    ? news
+    : { ...news, detail: `${news.detail} (to decide, run \`peer inbox\`)` };
 
 /** By default, news is reported once for each step, and links to the pull request or names the branch. */
 const about = ({ pull, published }: Work, step: TaskJson): Pick<News, 'step' | 'topic' | 'detail'> => ({
@@ -122,7 +128,7 @@ function newsOfFailedTask(work: Work): News {
     return { ...about(work, current), event: 'failed', title, detail: permissionHint(current) };
   }
   return {
-    ...failureNews(work, 'A task has failed', `For details, run \`peer task ${referenceOf(current)}\`.`),
+    ...failureNews(work, 'A task has failed', 'To see what happened and to retry, run `peer inbox`.'),
     ...(endTypeOf(current) === 'model-changed' && { mayPass: true }),
   };
 }
@@ -187,10 +193,9 @@ function newsOfEnd(work: Work): News | null {
 }
 
 function formatAnswerHint(task: TaskJson): string {
-  const name = referenceOf(task);
   return task.plan === undefined
-    ? `To answer, run \`peer answer ${name} TEXT\`.`
-    : `Read the plan with \`peer task ${name}\`. Approve it with \`peer answer ${name} --approve\`, or request changes with \`peer answer ${name} TEXT\`.`;
+    ? `To answer, run \`peer inbox\` or \`peer answer ${referenceOf(task)} TEXT\`.`
+    : 'To read the plan, and to approve or correct it, run `peer inbox`.';
 }
 
 /** If even the first group of declining PCs lacks a specialty, no PC offers all that the task requires. */

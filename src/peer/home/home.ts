@@ -37,6 +37,8 @@ export interface Home {
   readonly apiToken: string;
   readonly signInSalt: string;
   readonly sentNotifications: string;
+  /** The folder with the texts that the user has typed in `peer inbox` or `peer merge`, and has not sent. */
+  readonly unsentTexts: string;
   /** A cache of the pull requests' statuses. */
   readonly knownPulls: string;
   /** The cost history of agents, kept for a year. */
@@ -123,6 +125,7 @@ export function locateHome(env: Environment): Home {
     apiToken: join(folder, 'api-token'),
     signInSalt: join(folder, 'sign-in-salt'),
     sentNotifications: join(folder, 'notifications.json'),
+    unsentTexts: join(folder, 'unsent'),
     costs: join(folder, 'costs'),
     knownPulls: join(folder, 'pull-statuses.json'),
     legacyPulls: join(folder, 'pulls.json'),

@@ -99,7 +99,7 @@ function publish(
   return { number, branch, head, result, id: `${issue}@${head.slice(0, 7)}` };
 }
 
-/** Each of the `keys` answers one question. A function runs while that question is open, and then `m` is pressed. */
+/** Each of the `keys` answers one question. A function runs while that question is open, and then `m` is pressed, or else `c` if it returns that. */
 async function merge(args: readonly string[], keys?: readonly (string | (() => unknown))[], env: Env = {}) {
   const lines: string[] = [];
   const print = (text: string): void => void lines.push(text);
@@ -108,11 +108,11 @@ async function merge(args: readonly string[], keys?: readonly (string | (() => u
     print(question);
     const key = pending.shift() ?? null;
     if (typeof key !== 'function') return offered.find((one) => one === key) ?? null;
-    await key();
-    return 'm';
+    return (await key()) === 'c' ? 'c' : 'm';
   };
   const context = world.context({ ...setup.env(), PATH: process.env.PATH, GIT_PAGER: 'cat', NO_COLOR: '1', ...env });
-  const terminal = keys && { isTerminal: true, askKey, askText: async () => 'Say it twice.' };
+  const askText = async () => ({ text: 'Say it twice.', end: 'send' }) as const;
+  const terminal = keys && { isTerminal: true, askKey, askText };
   const code = await run(['merge', ...args], { ...context, ...terminal, out: print, err: print });
   return { code, text: lines.join('\n') };
 }
@@ -144,6 +144,22 @@ test('goes through the results, and approves, sends back or skips each', async (
   expect(polls).toEqual([first.number]);
   expect(requests).toMatchObject([{ answer: 'Say it twice.' }]);
   expect(setup.github.violations()).toEqual([]);
+});
+
+test('a request for a change is not sent after a push, and its text stays', async () => {
+  const { branch } = publish(1);
+  const retry = vi.fn();
+  await serve({ retry });
+  const { text } = await merge(['1'], [() => push(branch, { 'b.txt': 'b' }) && 'c', 'q']);
+  expect(text).toMatch(/Nothing was sent, because the pull request has a new commit.*\+b\n.*Your text is kept/s);
+  expect(retry).not.toHaveBeenCalled();
+  expect((await merge(['1'], ['q'])).text).toContain('Your earlier text:\n| Say it twice.');
+});
+
+test('ends by counting the results that it has left out', async () => {
+  publish(1);
+  publish(2, { verified: false });
+  expect((await merge([], ['m'])).text).toMatch(/Approved PR #4.*\nStill waiting for you: 1 result.*`peer inbox`\.$/);
 });
 
 test('a script must name the commit, and a refusal does not stop the other ids', async () => {
@@ -354,6 +370,11 @@ test.each<[string, (pull: ReturnType<typeof publish>) => unknown]>([
   expect((await merge(['1'], ['q'])).text).toMatch(new RegExp(`cannot approve this here, because ${obstacle}.*\nAsk`));
 });
 
+test('links to a failed check', async () => {
+  setup.github.discussion().check(publish(1).head, [{ name: 'test', log: '', conclusion: 'failure' }]);
+  expect((await merge(['1'], ['q'])).text).toMatch(/^CI +failed: `test`\n +`test`: http\S+$/m);
+});
+
 test('names a blocker that no poll has seen, and offers `m`', async () => {
   const { number } = publish(1);
   setup.github.label(number, 'do-not-merge', 'anna');
@@ -369,7 +390,7 @@ test('shows the warnings and approves if the peer has no login', async () => {
 
 describe('after a request for a change', () => {
   const listChanges = (text: string) => text.match(/^[+-]\w.*|^.*\[q\]uit\? $/gm);
-  const [withKey, withoutKey] = [expect.stringContaining('whole [d]iff'), expect.not.stringContaining('[d]')];
+  const [withKey, withoutKey] = [expect.stringContaining('whole [d]iff'), expect.not.stringContaining('whole')];
 
   async function requestChange(login: string, words = '/peer Rename it.') {
     const pull = publish(1, {}, { 'a.txt': 'first\n', 'b.txt': 'kept\n' });

@@ -88,7 +88,9 @@ it('"Needs you" keeps the reason at 80×24', () => {
   const testProblem = { code: 'not-comparable', subject: 'npm test' };
   const task = step('請求書の合計が一円ずれる問題を修正する', 1, { state, result: { ...result, testProblem } });
   const text = textOf({ ...statusJson(new FakeService()), tasks: [task] }, 80);
-  expect(text).toMatch(/Needs you 1 *\n.*請求書.* PR #1234 · its checks fail, with and without the change/);
+  expect(text).toMatch(
+    /Needs you 1 · run `peer inbox` *\n.*請求書.* PR #1234 · its checks fail, with and without the change/,
+  );
 });
 
 it('a waiting task shows its specialty and an unusual priority at 80×24', () => {

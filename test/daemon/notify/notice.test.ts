@@ -27,15 +27,21 @@ const waiting = (...causes: readonly Cause[]) =>
   json({ name: 'open' }, { stalled: { type: 'declined', declined: causes.map(group) } });
 
 const { url } = pullRequest('open');
+const hint = '(to decide, run `peer inbox`)';
 const what = '"Fix the greeting" (acme/widgets#7)';
 
 it.each([
-  ['a pull request', json({ name: 'done', result: result(true) }), 'A pull request is ready', `${what}: ${url}`],
+  [
+    'a pull request',
+    json({ name: 'done', result: result(true) }),
+    'A pull request is ready',
+    `${what}: ${url} ${hint}`,
+  ],
   [
     'a draft',
     json({ name: 'done', result: result(false) }),
     'A pull request needs you: its checks fail',
-    `${what}: ${url}`,
+    `${what}: ${url} ${hint}`,
   ],
   [
     'a branch',
@@ -47,21 +53,19 @@ it.each([
     'a failure',
     json(failed('no tests')),
     'A task has failed',
-    expect.stringMatching(/: no tests\. For details, run `peer task [0-9a-f]{8}`\.$/),
+    expect.stringMatching(/: no tests\. To see what happened and to retry, run `peer inbox`\.$/),
   ],
   [
     'a question',
     json({ name: 'failed', reason: 'the agent asks: Which green?', question: 'Which green?' }),
     'An agent asks a question',
-    expect.stringMatching(/: Which green\? To answer, run `peer answer [0-9a-f]{8} TEXT`\.$/),
+    expect.stringMatching(/: Which green\? To answer, run `peer inbox` or `peer answer [0-9a-f]{8} TEXT`\.$/),
   ],
   [
     'a plan',
     { ...json({ name: 'failed', reason: 'the agent asks: Go on?', question: 'Go on?' }), plan: '1. Paint it' },
     'An agent asks a question',
-    expect.stringMatching(
-      /: Go on\? Read the plan with `peer task \w{8}`\. Approve it with `.* --approve`, or request changes/,
-    ),
+    expect.stringMatching(/: Go on\? To read the plan, and to approve or correct it, run `peer inbox`\.$/),
   ],
   [
     'a task that no PC can take',
@@ -93,7 +97,7 @@ it.each([
 it('a stranger’s title becomes one line of plain text', () => {
   const hostile = json(failed('\u001b[2Jx\ny'), {}, `@/etc/passwd\n\u001b]0;x\u0007\0${'z'.repeat(300)}`);
   const text = noticeOf(hostile)?.text ?? '';
-  expect(text).toMatch(/^"@\/etc\/passwd .*…" \(acme\/widgets#7\): x y\. For details/);
+  expect(text).toMatch(/^"@\/etc\/passwd .*…" \(acme\/widgets#7\): x y\. To see what happened/);
   expect(text).not.toMatch(/\p{Cc}/u);
 });
 

@@ -14,8 +14,9 @@ export class TerminalRun implements AsyncDisposable {
   output = '';
 
   /** `after` is run by the same shell once the command has ended, or was stopped by Ctrl-Z. */
-  constructor(args: string, env: Env, after = 'true') {
-    const line = `set -m; stty cols 80 rows 24; echo "tty=$(tty)="; "${process.execPath}" "${cliPath}" ${args}; ${after}`;
+  constructor(args: string, env: Env, after = 'true', { cols, rows } = { cols: 80, rows: 24 }) {
+    this.screen.resize(cols, rows);
+    const line = `set -m; stty cols ${cols} rows ${rows}; echo "tty=$(tty)="; "${process.execPath}" "${cliPath}" ${args}; ${after}`;
     this.#child = spawn('script', ['-qfec', line, '/dev/null'], {
       env: cleanEnv({ TERM: 'xterm-256color', SHELL: '/bin/sh', ...env }),
       stdio: ['pipe', 'pipe', 'inherit'],

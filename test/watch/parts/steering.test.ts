@@ -165,7 +165,7 @@ test('the parts stand below their parent, and one notification comes at the end'
   await world.completes(2);
   await world.publishes(3);
   expect(statusOf(world)).toMatch(
-    /^To review 1\n.*1 of 3 parts merged\n.*#2 {2}merged · PR #5\n.*#3 {2}PR #6.*\n.*#4 {2}laptop$/,
+    /^To review 1\n.*1 of 3 parts merged\n.*#2 {2}merged · PR #5\n.*#3 {2}PR #6.*\n.*#4 {2}laptop\n\nTo go through all that waits for you, run `peer inbox`\.$/,
   );
   expect(newsTitles(world)).toEqual([expect.stringContaining('A pull request')]);
   const details = describeTask(world.parent.current, () => 'laptop', 100, tasksJson(world.service.view()), false);
