@@ -55,7 +55,7 @@ function writeCommit(commit: Commit, runner: Runner): Texts {
 
 const isPiped = (kinds: readonly Kind[]): boolean => kinds.some((kind) => kind.isPiped);
 
-const commandOf = (kinds: readonly Kind[], { command }: Runner): string =>
+export const commandOf = (kinds: readonly Kind[], { command }: Runner): string =>
   isPiped(kinds) ? `${command} 2>&1 | cat` : command;
 
 export function writeRepository(
@@ -65,10 +65,7 @@ export function writeRepository(
   const [before = {}, after = {}] = toCommits(kinds).map((commit) => writeCommit(commit, runner));
   const changedPaths = Object.keys({ ...before, ...after }).filter((path) => before[path] !== after[path]);
   return {
-    files: {
-      ...before,
-      '.peer/checks.yml': JSON.stringify({ jobs: { test: { steps: [{ run: commandOf(kinds, runner) }] } } }),
-    },
+    files: before,
     change: Object.fromEntries(changedPaths.map((path) => [path, after[path] ?? null])),
   };
 }
@@ -107,6 +104,8 @@ export async function judgeModel(kinds: readonly Kind[], runner: Runner, hasBase
   const onlyChanged = (commit: Commit) => commit.filter((slice) => pathOf(slice, runner) in repository.change);
   const planCase: PlanCase = {
     ...repository,
+    // Reading a checks file would take most of the time.
+    pc: { settings: { setup: null, verify: commandOf(kinds, runner), lend: {} } },
     onStart: run(before, before),
     onChange: run(after, after),
     onOldTests: [run(before, after), run(before, after)],

@@ -11,7 +11,7 @@ import { isLongRun, needsToolchain } from '../../../support/vitest/long-run.ts';
 import { projectRoot } from '../../../support/vitest/tags.ts';
 import { useRepository } from '../../run/repository.ts';
 import { kinds } from './kinds.ts';
-import { appliesTo, judgeModel, writeRepository } from './model.ts';
+import { appliesTo, commandOf, judgeModel, writeRepository } from './model.ts';
 import { findFault, toOutcome } from './outcome.ts';
 import { runners } from './runners.ts';
 
@@ -49,7 +49,8 @@ describe.each(runners.filter(({ name }) => isLongRun || name in sample))('$name'
   test.for(rows.map((kind) => [kind.name, kind] as const))('a change that %s', async ([, kind], { skip }) => {
     skip(!isInstalled, needsToolchain(runner.name));
     const { files, change } = writeRepository([kind], runner);
-    const verdict = await repository.verify(files, change);
+    const checks = JSON.stringify({ jobs: { test: { steps: [{ run: commandOf([kind], runner) }] } } });
+    const verdict = await repository.verify({ ...files, '.peer/checks.yml': checks }, change);
     const outcome = toOutcome(verdict);
     expect(findFault([kind], runner, outcome), verdict.text ?? '').toBeNull();
     expect(outcome, verdict.text ?? '').toEqual(await judgeModel([kind], runner));
