@@ -211,6 +211,8 @@ export interface Ecosystem {
     /** Shows that the other tests belong to other shards. */
     readonly shardLine?: RegExp;
   };
+  /** Set if a usual option makes it print its count only when a test fails, as `mvn -q` does. */
+  readonly mayPassQuietly?: true;
   /** Its group has a dot for each passed test, for a runner whose summary can make too few tests seem to pass. */
   readonly passMarksLine?: RegExp;
   /** Matches a skipped test that the runner's summary counts as passed. */

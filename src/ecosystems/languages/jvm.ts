@@ -59,6 +59,7 @@ export const maven: Ecosystem = {
   // `mvn install` writes this file. A download writes one with the name of its remote repository.
   findOwnHomeFiles: (home) =>
     globInside(home, '', ['.m2/repository/**/maven-metadata-local.xml']).map((path) => posix.dirname(path)),
+  mayPassQuietly: true,
   summaryLines: [
     /Tests run: (?<tests>\d+), Failures: (?<failed>\d+), Errors: (?<errors>\d+), Skipped: (?<skipped>\d+)(?:, Flakes: \d+)?$/,
   ],

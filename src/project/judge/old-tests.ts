@@ -49,7 +49,8 @@ export function judgeOldTests(strategy: readonly TestRun[], old: Results, input:
   if (outcomes.some(({ result }) => result === 'fail'))
     return { result: 'fail', failureLines: outcomes.flatMap(({ failureLines }) => failureLines) };
   const skipsMore = tallyOf(strategy, input, old).skipped === 'more';
-  const isWhole = steps.length > 0 && !skipsMore && !hasLostCount(strategy, input);
+  const lacksCount = hasLostCount(strategy, input) || hasLostCount(strategy, input, old);
+  const isWhole = steps.length > 0 && !skipsMore && !lacksCount;
   return isWhole && outcomes.every(({ result }) => result === 'pass') ? noFailure : noResult;
 }
 

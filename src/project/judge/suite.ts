@@ -3,7 +3,7 @@
  */
 
 import { posix } from 'node:path';
-import { mayHoldTests } from '../../ecosystems/table.ts';
+import { ecosystems, mayHoldTests } from '../../ecosystems/table.ts';
 import { type CheckProblem, findCauseRow } from '../../protocol/check-causes.ts';
 import { bareLinesOf, findTestName, listTestNames, namesFailedTest } from '../failure-lines.ts';
 import { formatWithFolder, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
@@ -402,16 +402,16 @@ export function toTestCounts(suites: readonly SuiteJudgement[], input: SuiteInpu
   return { before: toShownCounts(before), after: toShownCounts(after) };
 }
 
-/**
- * Whether a strategy that prints its count when it passes has stopped doing so. It may have another reporter now, or
- * run nothing. A failed run on the starting commit shows nothing: some tools print only what fails. Behind a pipe,
- * however, the exit code is always 0, and the count is all that there is.
- */
-export const hasLostCount = (strategy: readonly TestRun[], input: SuiteInput): boolean =>
-  stepsOf(strategy, input.change).every(({ tests }) => tests === null) &&
-  stepsOf(strategy, input.start).every((step) =>
-    step.type === 'failed' ? step.failure.exitCode === 0 : hasPassed(step),
-  ) &&
+/** Some tools and scripts print a count only if a test fails. Behind a pipe, though, the count is all that there is. */
+const mayPassQuietly = (step: StepResult): boolean =>
+  step.type === 'failed' &&
+  step.failure.exitCode !== 0 &&
+  ecosystems.every((row) => row.mayPassQuietly || !step.tests?.ecosystems.includes(row.name));
+
+/** Whether a strategy has stopped printing its count. It may have another reporter now, end early, or run nothing. */
+export const hasLostCount = (strategy: readonly TestRun[], input: SuiteInput, results = input.change): boolean =>
+  stepsOf(strategy, results).every(({ tests }) => tests === null) &&
+  !stepsOf(strategy, input.start).some(mayPassQuietly) &&
   Boolean(tallyOf(strategy, input).before.passed);
 
 /** Skipped is not passed: every job of the project that has a service must have passed here, with all that CI gives it. */

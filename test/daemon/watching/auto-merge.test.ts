@@ -7,8 +7,6 @@ import { DecidingEvents } from '../../../src/protocol/deciding-events.ts';
 import { packCheck } from '../../../src/protocol/stored/result.ts';
 import { branch, startWithPull as start } from './open-pull.ts';
 
-const redBase = { verified: false, testProblem: { code: 'fails-on-base', subject: 'npm test' } };
-
 describe('the merge', () => {
   test('waits for every rule, although the token may bypass them, and uses an allowed method', async () => {
     await using mesh = await start({
@@ -290,13 +288,13 @@ test('the mesh says how its own draft ends, and asks nobody to mark it as ready'
   expect(mesh.notices().at(-1)).toContain('stays a draft until its checks pass');
 });
 
-describe('a draft for a red base', () => {
+describe('a draft for old failures that cannot be compared', () => {
   async function drafted() {
     const mesh = await start();
     mesh.github.comment(mesh.number, 'anna', '/peer use cents');
     await mesh.settle();
     mesh.push(branch);
-    mesh.endStep(redBase);
+    mesh.endStep({ verified: false, testProblem: { code: 'not-comparable', subject: 'npm test' } });
     expect(await mesh.settle()).toBe('draft');
     return mesh;
   }
@@ -314,7 +312,7 @@ describe('a draft for a red base', () => {
   test('ends when CI passes, but is not merged', async () => {
     await using mesh = await drafted();
     mesh.passCi();
-    expect([await mesh.settle(), mesh.pull().draft]).toEqual(['consent', false]);
+    expect([await mesh.settle(), mesh.pull().draft]).toEqual(['fix', false]);
   });
 
   test('that a person has ended comes back only for a new reason', async () => {

@@ -1,6 +1,7 @@
 // @module-tag slow
 
 import { describe, expect, test } from 'vitest';
+import { PullRequestForge } from '../../../src/forge/pull-request-forge.ts';
 import type { CheckReason, CheckResult } from '../../../src/protocol/checks.ts';
 import type { TaskResult } from '../../../src/protocol/state.ts';
 import { packCheck } from '../../../src/protocol/stored/result.ts';
@@ -38,6 +39,26 @@ describe('old failures that `/peer merge` can accept', () => {
   test('do not keep a later commit from making a draft', async () => {
     await using mesh = await startWithResult(failing('fails-on-base'));
     expect(await pushResult(mesh, failing('not-comparable'))).toBe('draft');
+  });
+
+  test('do not keep a worker from making a draft before its push', async () => {
+    await using mesh = await startWithResult(failing('fails-on-base'));
+    for (const isAcceptable of [true, false]) {
+      mesh.push(branch);
+      const hold = { commit: mesh.head(), reason: 'it fails.', cause: 'base', mayDraft: true, isAcceptable } as const;
+      await new PullRequestForge(mesh.forge).hold(mesh.number, hold);
+      expect(mesh.pull().draft).toBe(!isAcceptable);
+    }
+  });
+
+  test("turn the forge's auto-merge off", async () => {
+    await using mesh = await startWithResult(failing('fails-on-base'));
+    mesh.github.enableAutoMerge(mesh.number, 'anna');
+    await mesh.settle();
+    expect([mesh.notices().at(-1), mesh.pull().draft]).toEqual([
+      expect.stringContaining('turned off auto-merge'),
+      false,
+    ]);
   });
 
   test.each([

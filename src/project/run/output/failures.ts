@@ -34,8 +34,8 @@ const isFailedTestLine = matchesAny([
   / \.\.\. FAIL(?:ED)?$|^\S+(?:::| > )\S.* FAILED(?: \[ ?\d+%\])?$/,
 ]);
 
-/** The summary of unittest names no failure, and changes with the number of skipped tests. */
-const summaryPattern = /^FAILED \((?:failures|errors)=\d/;
+/** The summaries of unittest and Cargo name no failure, and their words change with their numbers. */
+const summaryPattern = /^FAILED \((?:failures|errors)=\d|^error: \d+ targets? failed:$/;
 
 /** The name of a passed test may have any words, such as `prints error: no cart`. */
 const passedTestPattern = /^\s*[✓✔√] /;

@@ -91,7 +91,8 @@ function predictEnding(tests: Commit, source: Commit, runner: Runner, hasPipe: b
   const failsToLoad = files.some(({ problem }) => problem === 'fails to load');
   const hasFailed = failsToLoad || files.some((file) => file.tests.some(({ result }) => result === 'failed'));
   const output = (failsToLoad && runner.compileError) || runner.print(files).join('\n');
-  return { exit: Number(hasFailed && !hasPipe), output };
+  const isHidden = hasPipe && !(failsToLoad && runner.isBuiltFirst);
+  return { exit: Number(hasFailed && !isHidden), output };
 }
 
 /** Gives the real planner and judge the predicted output. With `hasBaseline`, the base commit's count is remembered. */

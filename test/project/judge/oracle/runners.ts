@@ -36,6 +36,8 @@ export interface Runner {
   readonly canNarrow?: true;
   /** Set if a call of a missing function keeps all tests from running: the compiler's error. */
   readonly compileError?: string;
+  /** Set if the peer builds the tests first, so that no pipe hides an error in them. */
+  readonly isBuiltFirst?: true;
   /** Set if the model knows what happens after `exit(0)`. */
   readonly canExit?: true;
   /** Set if its files only register tests, so that none of them is a test's source. */
@@ -358,6 +360,7 @@ const cargo: Runner = {
   name: 'Cargo',
   command: 'cargo test --no-fail-fast -- --skip gpu',
   probe: 'cargo --version',
+  isBuiltFirst: true,
   compileError:
     'error[E0425]: cannot find function `missing`\n--> tests/a.rs:1:1\nerror: could not compile `shop` (test "a") due to 1 previous error',
   canExit: true,
@@ -452,6 +455,7 @@ const ctest: Runner = {
   name: 'ctest',
   command: 'cmake -S . -B out && ctest --test-dir out -LE gpu',
   probe: 'ctest --version',
+  isBuiltFirst: true,
   registersTests: true,
   uncountedModes: ['deselected', 'expectedToFail'],
   toPath: (name) => `tests/${name}.cmake`,

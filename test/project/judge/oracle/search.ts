@@ -21,6 +21,24 @@ export const table: readonly Scenario[] = runners.flatMap((runner) =>
   listKinds(runner).map((kind) => ({ runner, kinds: [kind] })),
 );
 
+/** Generated changes that have once shown a fault. */
+export const pastFaults: readonly Scenario[] = [
+  ['Cargo', 'repairs an old failure', 'works beside an old failure'],
+  ['unittest', 'enables a skipped test', 'works beside an old failure'],
+  ['pytest', 'ends the process during an old test', 'repairs an old failure'],
+  ['Go', 'adds a test file that does not load, behind a pipe', 'repairs an old failure'],
+  [
+    'Go',
+    'bends the test that it breaks',
+    'removes a feature and its tests',
+    'adds a function and its tests, behind a pipe',
+  ],
+].flatMap(([runnerName, ...names]) =>
+  runners
+    .filter(({ name }) => name === runnerName)
+    .map((runner) => ({ runner, kinds: kinds.filter(({ name }) => names.includes(name)) })),
+);
+
 export const layoutScenarios: readonly Scenario[] = layouts.map(({ kind, planCase }) => ({
   runner: nodeTest,
   kinds: [kind],
