@@ -122,7 +122,7 @@ async function show(session: ReviewSession, found: FoundWork, heading: string, t
   const message = type === 'failure' ? null : (current.plan ?? current.summary ?? current.question);
   const text = [
     heading,
-    ...quoteIssueStart(issue, columns),
+    ...(issue === null ? ['The peer could not read the issue. To open it, press o.'] : quoteIssueStart(issue, columns)),
     ...(message === null
       ? []
       : [type === 'plan' ? 'The plan:' : 'The agent asks:', ...planLines(showControls(message), columns)]),

@@ -7,6 +7,7 @@ import { failedError } from '../../base/exit.ts';
 import { computeDiff, type Diff, type DiffRange } from '../../daemon/work/diff.ts';
 import { transferTimeoutMs } from '../../daemon/work/saved-work.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
+import { ControlError } from '../../peer/control/errors.ts';
 import type { WatchJson } from '../../peer/control/schemas/watch.ts';
 import type { LineageJson, WorkJson } from '../../peer/control/schemas/work.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
@@ -23,9 +24,6 @@ import { EndedPullError } from './pull-state.ts';
 
 /** About 25,000 lines. */
 export const maxReviewedDiffBytes = 1024 ** 2;
-
-/** The issue is only a reminder, so a slow forge must not hold up the question. */
-const issueTimeoutMs = 5_000;
 
 export interface ReviewFacts {
   readonly number: number;
@@ -54,7 +52,9 @@ export class ReviewSession implements AsyncDisposable {
   readonly #approvers = new Map<string, Approver>();
   /** Null for a diff that has failed to load. */
   readonly #diffs = new Map<string, Promise<Diff | null>>();
-  readonly #issues = new Map<string, Promise<string>>();
+  readonly #issues = new Map<string, Promise<string | null>>();
+  /** The issue is only a reminder, so a forge that hangs may hold up only one item. */
+  #hasIssueTimedOut = false;
   readonly #preloads: Promise<void>[] = [];
   readonly #closing = new AbortController();
 
@@ -109,19 +109,21 @@ export class ReviewSession implements AsyncDisposable {
     return diff;
   }
 
-  /** Reads the text of the work's issue with the peer's credentials. Empty if there is no issue that the peer can read. */
-  loadIssue({ origin: { key, repository } }: Work): Promise<string> {
+  /** Reads the text of the work's issue with the peer's credentials. Empty without an issue, and null if that fails. */
+  async loadIssue({ origin: { key, repository } }: Work): Promise<string | null> {
     const number = parseIssueKey(key)?.number;
-    if (number === undefined) return Promise.resolve('');
+    if (number === undefined) return '';
     const [owner = '', name = ''] = repository.split('/');
-    return this.#issues.getOrInsertComputed(key, () =>
-      this.client
-        .call('forgeIssue', { body: { owner, name, number, allComments: false }, timeoutMs: issueTimeoutMs })
-        .then(
-          ({ text }) => text,
-          () => '',
-        ),
-    );
+    const read = async (): Promise<string | null> => {
+      if (this.#hasIssueTimedOut) return null;
+      try {
+        return (await this.client.call('forgeIssue', { body: { owner, name, number, allComments: false } })).text;
+      } catch (error) {
+        this.#hasIssueTimedOut ||= error instanceof ControlError && error.code === 'broken';
+        return null;
+      }
+    };
+    return this.#issues.getOrInsertComputed(key, read);
   }
 
   preloadIssue(work: Work): void {

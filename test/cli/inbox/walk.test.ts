@@ -131,7 +131,7 @@ test('an empty text sends nothing, and an issue that cannot be read holds nothin
   peer.add(1, asks('Which green?'));
   await peer.serve({ forgeIssue: () => Promise.reject(new Error('no token')) });
   const { code, text } = await inbox(['a', '']);
-  expect(text).toContain('Issue 1\nThe agent asks:');
+  expect(text).toContain('could not read the issue. To open it, press o.\nThe agent asks:');
   expect([code, peer.replies]).toEqual([130, []]);
 });
 

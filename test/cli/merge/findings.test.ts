@@ -480,3 +480,13 @@ test.each<[string, Situation]>([
   expect(summaryOf({ ...situation, pull })).toMatch(named);
   expect(describeNextStep(stateOf({ ...situation, pull }))).toMatch(named);
 });
+
+test('a failed check has its link, and a passed one has none', () => {
+  const checks = [
+    check('lint', 'failed', { url: 'https://ci.test/7' }),
+    check('unit', 'passed', { url: 'https://ci.test/8' }),
+  ];
+  const summary = summaryOf({ pull: { checks } });
+  expect(summary).toMatch(/^CI +failed: `lint`\n +`lint`: https:\/\/ci\.test\/7$/m);
+  expect(summary).not.toContain('ci.test/8');
+});

@@ -370,11 +370,6 @@ test.each<[string, (pull: ReturnType<typeof publish>) => unknown]>([
   expect((await merge(['1'], ['q'])).text).toMatch(new RegExp(`cannot approve this here, because ${obstacle}.*\nAsk`));
 });
 
-test('links to a failed check', async () => {
-  setup.github.discussion().check(publish(1).head, [{ name: 'test', log: '', conclusion: 'failure' }]);
-  expect((await merge(['1'], ['q'])).text).toMatch(/^CI +failed: `test`\n +`test`: http\S+$/m);
-});
-
 test('names a blocker that no poll has seen, and offers `m`', async () => {
   const { number } = publish(1);
   setup.github.label(number, 'do-not-merge', 'anna');

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, it } from 'vitest';
+import type { JsonOutput } from '../../../src/cli/output/json-output.ts';
 import { GiteaRepository } from '../../support/gitea/repository.ts';
 import { lacksGitea, onGitea, useGitea } from '../../support/gitea/server.ts';
 import { Mesh, type TaskJson } from '../../support/mesh.ts';
@@ -43,8 +44,8 @@ describe.skipIf(lacksGitea)(onGitea('one `peer inbox` on one of two PCs'), () =>
       (await alpha.status()).tasks
         .filter(({ key, duplicateOf }) => key.endsWith(`#${numberOf(name)}`) && duplicateOf === null)
         .toSorted((a, b) => a.round - b.round);
-    const until = <T>(what: string, condition: () => Promise<T>) =>
-      waitFor(
+    const until = <T>(what: string, condition: () => Promise<T | false | undefined>) =>
+      waitFor<T>(
         what,
         () => delay(500).then(condition),
         async () => (await alpha.cli(['status'])).stdout,
@@ -55,19 +56,26 @@ describe.skipIf(lacksGitea)(onGitea('one `peer inbox` on one of two PCs'), () =>
       );
 
     for (const name of issues) await repository.openIssue(`Do work-${name}`, `The text of ${name}.`);
-    for (const name of issues) {
-      await alpha.json(['submit', `${repository.slug}#${numberOf(name)}`, ...(name === 'planned' ? ['--plan'] : [])]);
-      // The older question is shown first.
-      if (name === 'colour') await whenIdle();
-    }
+    const submit = (name: string) =>
+      alpha.json(['submit', `${repository.slug}#${numberOf(name)}`, ...(name === 'planned' ? ['--plan'] : [])]);
+    await Promise.all(issues.filter((name) => name !== 'size').map(submit));
+    // The older question is shown first.
+    await until('the first question', async () => (await listRounds('colour'))[0]?.status === 'needs-answer');
+    await submit('size');
     await whenIdle();
     const red = (await listRounds('red'))[0]?.result ?? expect.unreachable();
     await repository.setStatus(red.commit ?? '', 'lint', 'failure', { target_url: 'https://ci.test/run/7' });
     await alpha.json(['watch', '--repo', repository.slug]);
-    await until('the repair of CI has ended', async () =>
-      (await alpha.status()).tasks.some(({ key, attempts }) => key.includes(':checks:') && attempts.at(-1)?.endedAt),
+    // The mesh's own repair would be one more failure. Without it, the pull request is a result whose CI fails.
+    const repair = await until('the repair of CI has failed', async () =>
+      (await alpha.status()).tasks.find(({ key, status }) => key.includes(':checks:') && status === 'failed'),
     );
-    await until('the failing CI needs a person', async () => (await alpha.cli(['inbox'])).stdout.includes('work-red'));
+    await alpha.json(['dismiss', repair.id]);
+    await until('the failing CI needs a person', async () =>
+      (await alpha.json<JsonOutput['inbox']>(['inbox'])).items.some(
+        ({ type, name }) => type === 'result' && name.includes('work-red'),
+      ),
+    );
 
     const env = { ...alpha.env, ...gitea.envOf(gitea.bob), GIT_PAGER: 'cat', EDITOR: editor };
     await using terminal = new TerminalRun('inbox', env, 'echo "exit=$?"');
