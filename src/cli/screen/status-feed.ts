@@ -199,7 +199,14 @@ export class StatusFeed {
 
 const loadFingerprintOf = ({ peers }: Pick<PeersJson, 'peers'>): string =>
   JSON.stringify(
-    peers.map(({ peer, running, executor, unavailable, noGitHub }) => [peer, running, executor, unavailable, noGitHub]),
+    peers.map(({ peer, connected, running, executor, unavailable, noGitHub }) => [
+      peer,
+      connected,
+      running,
+      executor,
+      unavailable,
+      noGitHub,
+    ]),
   );
 
 function toUnavailableResult(error: unknown): { readonly unavailable: string } {

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Context } from 'hono';
 import { type SSEStreamingApi, streamSSE } from 'hono/streaming';
+import { isTerminal } from '../../protocol/state.ts';
 import { setBounded } from '../../protocol/values/set-bounded.ts';
 import type { PeerEvent } from '../core/step/io.ts';
 import type { PeerService } from '../service.ts';
@@ -63,6 +64,7 @@ export class EventLog {
 export function createEventStreamHandler(service: PeerService): (request: unknown, c: Context) => Response {
   const runId = randomBytes(4).toString('hex');
   const eventLog = new EventLog();
+  const announceWaits = createWaitAnnouncer(service, eventLog);
   let isSubscribed = false;
 
   /**
@@ -78,7 +80,26 @@ export function createEventStreamHandler(service: PeerService): (request: unknow
     if (!isSubscribed) service.subscribe((event) => eventLog.append(event));
     isSubscribed = true;
     const lastSeenSequence = parseLastEventId(c.req.header('last-event-id'));
-    return streamSSE(c, (stream) => sendEvents(stream, { service, eventLog, runId }, lastSeenSequence));
+    return streamSSE(c, (stream) => sendEvents(stream, { service, eventLog, runId, announceWaits }, lastSeenSequence));
+  };
+}
+
+/**
+ * Why a task waits also depends on the PCs, but the core announces a task only when the task itself changes. The
+ * returned function announces the unended tasks if a PC has come, gone, paused or resumed since its last call.
+ */
+function createWaitAnnouncer(service: PeerService, eventLog: EventLog): () => void {
+  let lastPcs: string | undefined;
+  return () => {
+    const view = service.view();
+    const pcs = view
+      .peers()
+      .map(({ connected, advert }) => `${advert.peer} ${connected} ${advert.unavailable?.why.code}`)
+      .join();
+    if (pcs !== (lastPcs ?? pcs))
+      for (const { task, state } of view.tasks())
+        if (!isTerminal(state)) eventLog.append({ type: 'task', task: task.id });
+    lastPcs = pcs;
   };
 }
 
@@ -87,12 +108,13 @@ interface PeerEvents {
   readonly eventLog: EventLog;
   /** Differs after each restart of the peer. */
   readonly runId: string;
+  readonly announceWaits: () => void;
 }
 
 /** Sends events until the client leaves. A client whose missed events cannot be replayed gets `hello` first. */
 async function sendEvents(
   stream: SSEStreamingApi,
-  { service, eventLog, runId }: PeerEvents,
+  { service, eventLog, runId, announceWaits }: PeerEvents,
   lastSeenSequence: number | null,
 ): Promise<void> {
   const write = (sequence: number, event: string, data: unknown): Promise<void> =>
@@ -101,6 +123,7 @@ async function sendEvents(
   // Flush the headers now, because there may be no event for a while.
   if (lastSentSequence !== null) await stream.write(': resumed\n\n');
   while (!stream.aborted) {
+    announceWaits();
     const unsentEvents = lastSentSequence === null ? null : eventLog.eventsAfter(lastSentSequence);
     if (unsentEvents === null) {
       lastSentSequence = eventLog.latestSequence;

@@ -4,12 +4,13 @@ import { describeTask } from '../../../src/cli/output/describe-task.ts';
 import { findBlockingCause } from '../../../src/cli/run/run.ts';
 import { decline } from '../../../src/election/placement/eligibility.ts';
 import { groupDeclines } from '../../../src/election/placement/placement.ts';
-import { taskJson } from '../../../src/peer/control/json.ts';
+import { taskJson, tasksJson } from '../../../src/peer/control/json.ts';
 import { refreshStall } from '../../../src/peer/control/tasks/stall.ts';
 import type { TaskView } from '../../../src/peer/core/step/io.ts';
 import type { Cause } from '../../../src/protocol/causes.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
+import { explainWait } from '../../../src/view/text/placement/wait-reason.ts';
 import { endedAs, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { submitted } from '../../peer/core/support.ts';
 import type { PeerSpec } from '../../sim/observers/records.ts';
@@ -53,6 +54,26 @@ it('a PC that has gone off is not called busy', () => {
   } satisfies TaskView['stalled'];
   const view = makeView('Waits', { stalled });
   expect(lineOf({ ...view, stalled: refreshStall(view, new FakeService().peers()) })).toMatch(/^alpha is busy/);
+});
+
+it('a PC that is listed but not connected is not called busy, and is named as the one to start', () => {
+  const world = new World([{ name: 'desktop' }, { name: 'attic' }, { name: 'laptop', specialties: ['backend'] }], {
+    agent: () => [],
+  });
+  world.runFor(100);
+  const requires = { specialties: ['backend'], explicit: true, reason: 'asked for' };
+  const [, task] = [1, 2].map(() => submitted(world, world.submit('desktop', { requires })));
+  const waitText = () =>
+    explainWait(
+      tasksJson(world.view('desktop') ?? expect.unreachable()).find(({ id }) => id === task) ?? expect.unreachable(),
+    );
+  world.runFor(10_000);
+  expect(waitText()).toContain('laptop is busy');
+  world.pause('laptop');
+  world.runFor(25_000);
+  expect(world.peerView('desktop', 'laptop')).toMatchObject({ connected: false, advert: { running: 1 } });
+  expect(waitText()).not.toContain('busy');
+  expect(waitText()).toContain('Start the peer on laptop');
 });
 
 it('a waiting task suggests the specialty that was probably meant', () => {

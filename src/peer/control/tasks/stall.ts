@@ -4,6 +4,7 @@ import type { Cause, DeclineGroup } from '../../../protocol/causes.ts';
 import type { Advert } from '../../../protocol/mesh/hello.ts';
 import { transientAgentCauses } from '../../../protocol/values/attempt/transient-causes.ts';
 import type { PeerView, Stall, TaskView } from '../../core/step/io.ts';
+import { withoutUnreachable } from '../../core/view.ts';
 import { needsAgent } from '../../core/worker/availability.ts';
 import { willBid } from '../../core/worker/model-waits.ts';
 
@@ -12,7 +13,8 @@ import { willBid } from '../../core/worker/model-waits.ts';
  * without a bid. Until then, this function predicts it from each peer's advert (status broadcast). Predicts no stall if
  * any peer can take the task or is merely busy.
  */
-export function predictStall({ task, state, stalled }: TaskView, peers: readonly PeerView[]): Stall | null {
+export function predictStall({ task, state, stalled }: TaskView, knownPeers: readonly PeerView[]): Stall | null {
+  const peers = withoutUnreachable(knownPeers);
   if (stalled !== null || state.phase.name !== 'open' || peers.length === 0) return stalled;
   const declines = peers.flatMap(({ advert }) => {
     const decline = predictDecline({ ...advert, running: 0 }, task.body, needsAgent({ task, state }));
@@ -29,10 +31,11 @@ function predictAgentWait(view: TaskView, peers: readonly PeerView[]): Stall | n
 }
 
 /**
- * Updates the reasons why the PCs declined a stalled task, using their current adverts. A PC may have become busy, free
- * or paused since it declined.
+ * Updates the reasons why the PCs declined a stalled task, using their current adverts. A PC may have become busy, free,
+ * paused or unreachable since it declined.
  */
-export function refreshStall(view: TaskView, peers: readonly PeerView[]): Stall | null {
+export function refreshStall(view: TaskView, knownPeers: readonly PeerView[]): Stall | null {
+  const peers = withoutUnreachable(knownPeers);
   const { task, state, stalled, answers } = view;
   if (stalled === null) return predictAgentWait(view, peers);
   if (stalled.type !== 'declined' || stalled.declined[0]?.why.code === 'claimed') return stalled;

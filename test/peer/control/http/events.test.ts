@@ -57,3 +57,13 @@ it('a reader that has missed too much, or sends an unknown id, starts again with
     expect(await receive(1, unknown), unknown).toMatchObject([{ event: 'hello' }]);
   }
 });
+
+it('a waiting task is sent again when a PC is no longer connected', async () => {
+  const known = service.peers();
+  service.peers = () => known.map((peer) => ({ ...peer, connected: true }));
+  const received = await receive(3, null, () => {
+    service.peers = () => known;
+    service.emit({ type: 'peer-down', peer: beta, name: 'beta' });
+  });
+  expect(received.map(({ event }) => event)).toEqual(['hello', 'peer-down', 'task']);
+});
