@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { type CommitId, wallMs } from '../../protocol/values/ids.ts';
-import { nullIfInaccessible } from '../errors.ts';
+import { nullIfInaccessible, nullIfRefused } from '../errors.ts';
 import { download } from '../http/http.ts';
 import type { CheckAddress, FailureDetails, PullCheck } from '../reviews.ts';
 import { extractStepLog } from '../text/step-log.ts';
@@ -26,6 +26,7 @@ const statusSchema = z.object({
 type Status = z.infer<typeof statusSchema>;
 const statusesSchema = z.object({ statuses: listOf(statusSchema) }).transform(({ statuses }) => statuses);
 const runsSchema = z.object({ workflow_runs: listOf(z.object({ id: z.int(), html_url: z.string() })) });
+const runSchema = z.object({ head_sha: z.string() });
 const jobsSchema = z.object({ jobs: listOf(z.object({ id: z.int(), html_url: z.string() })) });
 
 /** Captures the run in the address of a job's page. */
@@ -85,6 +86,29 @@ function stateOf({ status, description }: Status): PullCheck['state'] {
   return description === cancelledText ? 'stopped' : 'failed';
 }
 
+/**
+ * Reruns the failed jobs of each run, unless one of them has failed there before. Returns whether it started any.
+ * Gitea before 1.26 refuses the request. Its pages also count the runs of each repository, so their number may be the id
+ * of another run, whose commit then has no such failure.
+ */
+export async function rerunChecks(api: GiteaApi, path: string, checks: readonly PullCheck[]): Promise<boolean> {
+  const runOf = (link: string | null) => jobPagePattern.exec(URL.parse(link ?? '', api.url)?.pathname ?? '')?.[1];
+  let hasStarted = false;
+  for (const [run, jobs] of Map.groupBy(checks, ({ url }) => (findJobPage(api, path, url) ? runOf(url) : undefined))) {
+    const commit = run && (await nullIfRefused(api.get(runSchema, `${path}${run}`)))?.head_sha;
+    if (!commit) continue;
+    const history = await api.list(listOf(statusSchema), `${path}/commits/${commit}/statuses`);
+    const failures = history.filter((status) => stateOf(status) === 'failed' && runOf(status.target_url) === run);
+    if (!jobs.every(({ name }) => failures.filter(({ context }) => context === name).length === 1)) continue;
+    if (await nullIfRefused(api.write('POST', `${path}${run}/rerun-failed-jobs`))) hasStarted = true;
+  }
+  return hasStarted;
+}
+
+/** Returns null unless the address belongs to the Actions of this repository. Any program may set a status. */
+const findJobPage = (api: GiteaApi, path: string, url: string | null): URL | null =>
+  url?.startsWith(`${api.url}${path.replace('/repos', '')}/actions/`) ? new URL(url) : null;
+
 /** A status names only the page of its job. Gitea does not say which step has failed. */
 export async function fetchFailureDetails(
   api: GiteaApi,
@@ -92,7 +116,7 @@ export async function fetchFailureDetails(
   { url }: CheckAddress,
   maxLogLength?: number,
 ): Promise<FailureDetails> {
-  const page = url?.startsWith(`${api.url}${path.replace('/repos', '')}/actions/`) ? new URL(url) : null;
+  const page = findJobPage(api, path, url);
   const run = jobPagePattern.exec(page?.pathname ?? '')?.[1];
   if (page === null || run === undefined) return { step: null, log: null, annotations: [] };
   const log = (await nullIfInaccessible(fetchLog(api, path, run, page.pathname))) ?? (await fetchPublicLog(api, page));

@@ -1,11 +1,14 @@
 import type { CommitId, WallMs } from '../../protocol/values/ids.ts';
-import type { PullFingerprint } from '../reviews.ts';
+import type { PullCheck, PullFingerprint } from '../reviews.ts';
 import type { GiteaApi } from './api.ts';
 import { listChecks } from './checks.ts';
 import { listOf, pullSchema } from './schemas.ts';
 
 /** With 50 idle pull requests, this costs 300 requests an hour. */
 const maxAgeMs = 10 * 60_000;
+
+const statesOf = (checks: readonly PullCheck[]): readonly string[] =>
+  checks.map(({ name, state }) => `${name} ${state}`).sort();
 
 /** The list of pull requests shows every change but that of a check. So checks are read at growing intervals. */
 export class Fingerprints {
@@ -36,6 +39,12 @@ export class Fingerprints {
     return fingerprints;
   }
 
+  /** Takes checks that were read for another purpose, so that the next change is one from these states. */
+  noteChecks(commit: CommitId, checks: readonly PullCheck[]): void {
+    const known = this.#checks.get(commit);
+    if (known !== undefined) this.#checks.set(commit, { ...known, states: statesOf(checks) });
+  }
+
   invalidateChecks(commit: string): void {
     this.#checks.delete(commit);
   }
@@ -45,9 +54,7 @@ export class Fingerprints {
     const known = this.#checks.get(commit);
     const now = this.#api.now();
     if (known !== undefined && now - known.readAt < Math.min(known.readAt - changedAt, maxAgeMs)) return known.states;
-    const states = (await listChecks(this.#api, this.#path, commit))
-      .map(({ name, state }) => `${name} ${state}`)
-      .sort();
+    const states = statesOf(await listChecks(this.#api, this.#path, commit));
     this.#checks.set(commit, { states, readAt: now });
     return states;
   }

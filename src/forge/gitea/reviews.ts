@@ -22,7 +22,7 @@ import {
 } from '../reviews.ts';
 import { loginOf } from '../tracker.ts';
 import { encodePath, type GiteaApi } from './api.ts';
-import { fetchFailureDetails, listChecks } from './checks.ts';
+import { fetchFailureDetails, listChecks, rerunChecks } from './checks.ts';
 import { Conflicts } from './conflicts.ts';
 import { Fingerprints } from './fingerprints.ts';
 import { branchSchema, type GiteaPull, hasOwnBranch, listOf, pullSchema } from './schemas.ts';
@@ -184,7 +184,13 @@ export class GiteaReviews implements Reviews {
   }
 
   async listChecks(commit: CommitId) {
-    return { checks: await listChecks(this.#api, this.#path, commit), isComplete: true };
+    const checks = await listChecks(this.#api, this.#path, commit);
+    this.#fingerprints.noteChecks(commit, checks);
+    return { checks, isComplete: true };
+  }
+
+  rerunChecks(checks: readonly PullCheck[]) {
+    return rerunChecks(this.#api, this.#path, checks);
   }
 
   fetchFailureDetails(check: CheckAddress, maxLogLength?: number) {

@@ -47,6 +47,47 @@ test('a check that links to another server gets no request', async () => {
   expect(other.logins).toEqual([]);
 });
 
+test.each([
+  ['a job that has failed once is rerun', [7], 201, true, 1],
+  ['a job that has failed twice is not', [7, 7], 201, false, 0],
+  ['a failure in another run does not count', [6, 7], 201, true, 1],
+  ['a run with the same id but another commit is left alone', [], 201, false, 0],
+  ['a server before 1.26 refuses the rerun', [7], 404, false, 1],
+  ['a token may not rerun jobs', [7], 403, false, 1],
+  ['a run that has not ended cannot be rerun', [7], 400, false, 1],
+])('%s', async (_, failedRuns, status, hasStarted, requestCount) => {
+  const posts: string[] = [];
+  const statuses = failedRuns.map((run, id) => ({
+    id,
+    context: 'CI / test (push)',
+    status: 'failure',
+    description: 'Failing after 3s',
+    target_url: `/acme/widgets/actions/runs/${run}/jobs/21`,
+    creator: null,
+    updated_at: '2026-01-01T00:00:00Z',
+  }));
+  const { url, forge } = await serve(({ method, url: path = '' }, response) => {
+    if (method === 'POST') posts.push(path);
+    const body = path.includes('/commits/abc/statuses') ? statuses : { head_sha: 'abc', message: 'no' };
+    response
+      .writeHead(method === 'POST' ? status : 200, { 'x-total-count': statuses.length })
+      .end(JSON.stringify(body));
+  });
+  const check = {
+    name: 'CI / test (push)',
+    state: 'failed',
+    jobId: null,
+    annotatedRunId: null,
+    outputText: '',
+  } as const;
+  const links = [`${url}/acme/widgets/actions/runs/7/jobs/21`, `${url}/acme/other/actions/runs/8/jobs/1`, null];
+  const checks = links.map((link) => ({ ...check, url: link }));
+  expect(await forge.repository(widgets).reviews.rerunChecks?.(checks)).toBe(hasStarted);
+  expect([...new Set(posts)]).toEqual(
+    Array(requestCount).fill('/api/v1/repos/acme/widgets/actions/runs/7/rerun-failed-jobs'),
+  );
+});
+
 test('the search for a deleted run ends at the first older run', async () => {
   const pages: number[] = [];
   const { url, forge } = await serve(({ url: path = '' }, response) => {
