@@ -59,7 +59,8 @@ export function orLastPoll(preview: MergePreview | null, state: Omit<ReviewState
     return type && rowOf(type).wire === 'refused'
       ? { ...preview, after: reason, obstacle: preview.obstacle ?? obstacle }
       : preview;
-  const kind = type && rowOf(type).kind;
+  const isWithdrawn = type === 'changes-requested' && !hasRequestedChanges(state);
+  const kind = type && !isWithdrawn && rowOf(type).kind;
   const failure = hasConcern(work.concerns, 'tests-failed') ? 'tests-failed' : null;
   return {
     warnings: [],
@@ -78,10 +79,10 @@ export function orLastPoll(preview: MergePreview | null, state: Omit<ReviewState
   };
 }
 
-/** Of the others, only a user with write access can block a merge, and `posts` has the reviews of those. */
+/** The approval withdraws the user's own request. Only users with write access count, and `posts` has their reviews. */
 const hasRequestedChanges = ({ pull, posts, login }: Omit<ReviewState, 'preview'>): boolean =>
   pull.decisions.some(
-    ({ by, verdict }) => verdict === 'changes-requested' && (by === login || posts.some((post) => post.by === by)),
+    ({ by, verdict }) => verdict === 'changes-requested' && by !== login && posts.some((post) => post.by === by),
   );
 
 /** Many conflicts need no agent, and no recheck does. */

@@ -25,7 +25,7 @@ import type { PullAction } from './plan/steps.ts';
 import { describeWaitingRepair } from './plan/verdict.ts';
 import { PullPerformer } from './pull-performer.ts';
 import { PullPlanner, type PullReading } from './pull-planner.ts';
-import { type PullHandler, PullPoller } from './pull-poller.ts';
+import { type PullHandler, PullPoller, summarizeChecks } from './pull-poller.ts';
 import { PullReader, type ReaderDeps, rulesTtlMs } from './pull-reader.ts';
 import type { FollowedRepository, FollowUpDraft, FollowUpTask, TrackedPull } from './tracked-pull.ts';
 
@@ -163,13 +163,29 @@ export class Follower {
     return { followUps, notes };
   }
 
-  /** Says what an approval by `login` would do. Changes nothing. Returns null if the pull request has ended. */
+  /** Says what an approval by `login` would do. Changes nothing on the forge. Returns null if the pull request has ended. */
   async preview(repository: FollowedRepository, tracked: TrackedPull, login: string): Promise<MergePreview | null> {
     const { forge, pullTasks, now } = this.#deps;
     const tasks = pullTasks.listFollowUps(pullKeyPrefix(repository, tracked.number));
     const read = await forge.reviews.fetchPull(tracked.number);
     if (read.state !== 'open') return null;
-    return new PullPlanner().preview(await this.#read(tracked, read, tasks, undefined, repository), now(), login);
+    const reading = await this.#read(tracked, read, tasks, undefined, repository);
+    await this.#shareChecks(repository, reading.snapshot.pull);
+    return new PullPlanner().preview(reading, now(), login);
+  }
+
+  /**
+   * On Gitea, a poller may take ten minutes to notice that CI was rerun. A status without a digest shows the news on every
+   * PC, and makes the poller read the pull request at its next poll.
+   */
+  async #shareChecks(repository: FollowedRepository, pull: OpenPull): Promise<void> {
+    const { pullTasks, now } = this.#deps;
+    const last = pullTasks.listPullStatuses(repository).find(({ number }) => number === pull.number);
+    const checks = summarizeChecks(pull.checks);
+    if (last?.state !== 'open' || last.head !== pull.head || last.checks === checks) return;
+    const { digest: _, ...known } = last;
+    const { merge, reason: __, waitsFor: ___, ...withoutReason } = known;
+    await pullTasks.broadcastPulls([{ ...(merge === 'ci' ? withoutReason : known), checks, at: now() }]);
   }
 
   /** Marks a request as answered if the mesh has replied to it, even if the replying task is unknown to this PC. */

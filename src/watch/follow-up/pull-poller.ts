@@ -199,7 +199,7 @@ function digestOf(number: number, state: unknown, now: number): string {
   return hash('sha256', JSON.stringify([state, day])).slice(0, 16);
 }
 
-function summarizeChecks(checks: readonly PullCheck[]): PullRequestStatus['checks'] {
+export function summarizeChecks(checks: readonly PullCheck[]): PullRequestStatus['checks'] {
   // Nobody has to act while the mesh reruns a job after an outage.
   const states = checks.map((check) => (findRerunTime(check) === null ? check.state : 'waiting'));
   const hasState = (state: PullCheck['state']): boolean => states.includes(state);

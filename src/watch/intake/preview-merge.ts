@@ -10,8 +10,8 @@ import { findExpiry, listPulls } from './read/read-facts.ts';
 import { openSources } from './read/sources.ts';
 
 /**
- * Decides about a pull request as the poller would after an approval by `login`. Uses no cache and changes nothing, so any
- * PC may call it. Returns null if the pull request has ended.
+ * Decides about a pull request as the poller would after an approval by `login`. Uses no cache and changes nothing on the
+ * forge, so any PC may call it. Returns null if the pull request has ended.
  *
  * @throws ForgeError
  */

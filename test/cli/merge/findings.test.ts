@@ -476,7 +476,10 @@ test.each<[string, Situation]>([
 ])('each blocker behind a conflict is named, from %s', (_, situation) => {
   const ownReview = { id: 1, by: 'anna', body: '', at: timeOf(3), commit: commit(1) };
   const pull = { labels: ['hold'], decisions: [{ ...ownReview, verdict: 'changes-requested' as const }] };
-  const named = /the label `hold` to be removed.*your own review still requests changes/s;
+  // Only the peer knows whether the forge still counts a request that the approval withdraws.
+  const named = situation.preview
+    ? /the label `hold` to be removed.*your own review still requests changes/s
+    : /the label `hold` to be removed(?!.*your own review)/s;
   expect(summaryOf({ ...situation, pull })).toMatch(named);
   expect(describeNextStep(stateOf({ ...situation, pull }))).toMatch(named);
 });

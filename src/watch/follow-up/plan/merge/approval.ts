@@ -78,6 +78,12 @@ export function findMergeCommand(input: PlanInput): Approval | undefined {
   return post && { type: 'command', id: post.id, at: post.at };
 }
 
+/** Whether the reviewer has commented `/peer merge` since, which withdraws a request for changes. The forge does not know that. */
+export const isWithdrawn = (input: PlanInput, review: Review): boolean =>
+  listMergeCommands(input).some(
+    (post) => post.by === review.by && post.at > review.at && findFlaw(input, post) === null,
+  );
+
 /** Returns the state of the approval. The merge label is considered only if there is no other valid approval. */
 export function* judgeApprovals(input: PlanInput): Rule<ApprovalState> {
   const state = input.autoMerge === 'off' ? yield* judgeMergeCommand(input) : yield* judgeAutoMerge(input);

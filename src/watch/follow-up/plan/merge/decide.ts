@@ -25,6 +25,7 @@ import {
   type ApprovalState,
   approvalOf,
   findMergeCommand,
+  isWithdrawn,
   judgeApprovals,
   judgeMergeCommand,
   listDecisions,
@@ -268,7 +269,8 @@ function* findConflict(input: PlanInput): Rule<Finding> {
 }
 
 function findRequestedChanges(input: PlanInput): Finding {
-  return listDecisions(input, 'changes-requested').length > 0 ? { type: 'changes-requested' } : null;
+  const isOpen = listDecisions(input, 'changes-requested').some((review) => !isWithdrawn(input, review));
+  return isOpen ? { type: 'changes-requested' } : null;
 }
 
 /** Only a person may merge a change of `.peer/checks.yml`. Otherwise a pull request could choose its own checks. */
@@ -349,8 +351,11 @@ function* findMissingApproval(input: MergeInput): Rule<Finding> {
   return { type: pull.isMergeable === null ? 'forge-pending' : 'not-approved' };
 }
 
-function* findRequiredReview(): Rule<Finding> {
-  return (yield* facts.protection()).wait === 'review' ? { type: 'review-required' } : null;
+function* findRequiredReview(input: PlanInput): Rule<Finding> {
+  if ((yield* facts.protection()).wait !== 'review') return null;
+  const requests = listDecisions(input, 'changes-requested');
+  const areAllWithdrawn = requests.length > 0 && requests.every((review) => isWithdrawn(input, review));
+  return { type: areAllWithdrawn ? 'changes-requested' : 'review-required' };
 }
 
 /** Only a `/peer merge` after the request passes over a reviewer. */
