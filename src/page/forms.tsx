@@ -16,8 +16,9 @@ const doubleTapMs = 1_000;
 /**
  * Runs one action at a time, and shows the sentence that it returns or throws. The same button may do something else
  * after a refusal, such as answering a new question, so the buttons stay busy until the sentence can have been seen.
+ * `isOutdated` hides a sentence that was true only for a while.
  */
-export function useAction() {
+export function useAction(isOutdated = (_text: string) => false) {
   const [state, setState] = useState({ text: '', tone: '', isBusy: false });
   const run = (action: () => Promise<string>) => async (event: Event) => {
     event.preventDefault();
@@ -38,7 +39,7 @@ export function useAction() {
   }, [state.text, state.tone]);
   const outcome = (
     <p ref={element} role="status" class={`outcome ${state.tone}`}>
-      <Line text={state.text} />
+      <Line text={isOutdated(state.text) ? '' : state.text} />
     </p>
   );
   return { run, outcome, isBusy: state.isBusy };
@@ -108,11 +109,16 @@ function replyWords(task: TaskJson): readonly [label: string, button: string] | 
   return isEnded(task) ? null : ['A note for the agent', 'Send note'];
 }
 
+const stoppingPartsText = 'The parts will stop shortly.';
+const pendingCancelText = 'The task is not cancelled yet, because too few PCs have answered. This PC keeps trying.';
+
 export function TaskActions({ task, work }: { task: TaskJson; work: Work }) {
   const { id, status } = task;
   const hasParts = task.parts?.state === 'running';
   const needsNoText = (canRetry(task) && !needsPermission(task)) || task.parts?.state === 'stopped';
-  const { run, outcome, isBusy } = useAction();
+  const { run, outcome, isBusy } = useAction(
+    (text) => (text === stoppingPartsText && !hasParts) || (text === pendingCancelText && isEnded(task) && !hasParts),
+  );
   const draft = useDraft(work.id);
   // A text is for the question that was shown when the person began to type. The agent may have asked anew since.
   const shownQuestion = findAskingTask(work) ?? '';
@@ -147,13 +153,9 @@ export function TaskActions({ task, work }: { task: TaskJson; work: Work }) {
     )
       return '';
     const { type } = await call('cancel', { id });
-    if (type === 'cancel-pending')
-      return 'The task is not cancelled yet, because too few PCs have answered. This PC keeps trying.';
-    return type !== 'cancelled'
-      ? 'It is too late to cancel.'
-      : hasParts
-        ? 'The parts will stop shortly.'
-        : 'Cancelled.';
+    if (type === 'cancel-pending') return pendingCancelText;
+    if (type !== 'cancelled') return 'It is too late to cancel.';
+    return hasParts ? stoppingPartsText : 'Cancelled.';
   });
   const remark = draft.text === '' ? null : { answer: draft.text };
   const isMainAction = needsNoText || (status === 'needs-answer' && !awaitsApproval(task));
@@ -200,7 +202,16 @@ export function TaskActions({ task, work }: { task: TaskJson; work: Work }) {
   );
 }
 
+const linkTextOf = (task: TaskJson | undefined): string =>
+  task?.status !== 'needs-answer'
+    ? 'Show the earlier task'
+    : awaitsApproval(task)
+      ? 'Show the plan'
+      : 'Answer the question';
+
 function describeRestart(task: TaskJson | undefined): string {
+  if (task?.status === 'needs-answer')
+    return `The agent for this issue waits for ${awaitsApproval(task) ? 'you to approve its plan' : 'your answer to a question'}. Starting again begins from scratch.`;
   const pull = task?.status === 'in-review' && parsePullKey(task.key) === null && task.result?.pullRequest;
   if (pull)
     return `This issue has the open pull request #${pull.number}. Starting again opens a second one. To change #${pull.number} instead, send a request in the earlier task.`;
@@ -215,7 +226,7 @@ export function NewTask({ status: { tasks, watches } }: { status: StatusJson }) 
   const { run, outcome, isBusy } = useAction();
   const repo = useDraft('repo', watches.length === 1 ? watches[0]?.repository : '');
   const [prompt, issue, plan] = [useDraft('prompt'), useDraft('issue'), useDraft('plan')];
-  const [ended, setEnded] = useState({ form: '', task: '' });
+  const [ended, setEnded] = useState({ form: '', task: '', linkText: '' });
   const repositories = new Set([...watches, ...tasks].map(({ repository }) => repository));
   const subject = issue.text === '' ? { prompt: prompt.text } : { issue: issue.text };
   const fields = { repo: repo.text, ...subject, ...(plan.text !== '' && { plan: true }) };
@@ -227,7 +238,7 @@ export function NewTask({ status: { tasks, watches } }: { status: StatusJson }) 
     const from = location.hash;
     const reply = await sendOnce(form, (requestId) => call('submit', { body: { ...fields, requestId, again } }));
     if (reply.type === 'existing' && reply.ended && issue.text !== '') {
-      setEnded({ form, task: reply.task });
+      setEnded({ form, task: reply.task, linkText: linkTextOf(reply.view) });
       return describeRestart(reply.view);
     }
     lastRemark = { task: 'task' in reply ? reply.task : '', text: follow(reply, from) };
@@ -262,7 +273,7 @@ export function NewTask({ status: { tasks, watches } }: { status: StatusJson }) 
         {again ? 'Start again' : 'Start task'}
       </button>
       {outcome}
-      {again && <a href={`#/tasks/${ended.task}`}>Show the earlier task</a>}
+      {again && <a href={`#/tasks/${ended.task}`}>{ended.linkText}</a>}
     </form>
   );
 }

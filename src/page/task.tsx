@@ -6,12 +6,14 @@ import { isLockFile } from '../base/lock-files.ts';
 import type { RouteReply } from '../peer/control/routes.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 import { shortTaskId } from '../protocol/values/short-ids.ts';
+import { isBad } from '../view/concerns/head.ts';
 import { listUnsettledSteps } from '../view/concerns/unsettled-steps.ts';
 import { reportOn } from '../view/report/report.ts';
 import { messageTitles, type ReportRow, withoutRepeatedLabels } from '../view/report/row.ts';
 import { latestShownNumberOf } from '../view/task/attempts.ts';
 import { followUpGoalOf, workTitleOf } from '../view/task/follow-ups.ts';
 import type { PullJson, TaskJson } from '../view/task-json.ts';
+import { verdictText } from '../view/text/checks/verdict-text.ts';
 import { describeProposal, findEndedPart, steeringHint } from '../view/text/parts-text.ts';
 import { needsPermission, permissionHint } from '../view/text/permission-text.ts';
 import { adviseOnWait } from '../view/text/placement/wait-reason.ts';
@@ -25,7 +27,15 @@ import {
   stepStatusWord,
   stoppedWorkText,
 } from '../view/text/task-text.ts';
-import { descriptionOf, findOpeningStep, lastChangeTimeOf, lastMessageOf, summaryOf, type Work } from '../view/work.ts';
+import {
+  descriptionOf,
+  findMergeReason,
+  findOpeningStep,
+  lastChangeTimeOf,
+  lastMessageOf,
+  summaryOf,
+  type Work,
+} from '../view/work.ts';
 import { call, canAct } from './api.ts';
 import { Remark, TaskActions } from './forms.tsx';
 import { isWebUrl } from './keys.ts';
@@ -113,6 +123,7 @@ export function WorkPage({ work, parent, nameOf, isConnected }: WorkPageProps) {
           To answer here, sign in with a link from <code>peer status --link --write</code>.
         </p>
       )}
+      <OwnWords work={work} isConnected={isConnected} />
       {report.has('state') && (
         <Fold title="Details" isOpen={false}>
           <Rows rows={report.get('state')} />
@@ -133,8 +144,44 @@ function titleOfChanges({ published, head }: Work, shown: TaskJson): string {
   return head?.verdict === 'unchecked' ? 'Changes by the mesh' : 'Changes';
 }
 
-const describeWait = (work: Work, pull: PullJson): string =>
-  [placeInLineText(work), pullStateOrUnknownText(pull)].filter(Boolean).join(' · ');
+function describeWait(work: Work, pull: PullJson): string {
+  const { head } = work;
+  // The mesh has made the draft because of the result, so marking it as ready would not help.
+  const isHeld = head !== null && isBad(head) && findMergeReason(work) === 'draft';
+  return [placeInLineText(work), isHeld ? verdictText(head) : pullStateOrUnknownText(pull)].filter(Boolean).join(' · ');
+}
+
+/** What people have typed for the work. The status has only the title, because a prompt may be long. */
+function OwnWords({ work: { steps, published }, isConnected }: { work: Work; isConnected: boolean }) {
+  const [requests, setRequests] = useState<readonly RouteReply<'request'>[]>([]);
+  const ids = steps.flatMap(({ id, issueUrl, round, order }) => ((issueUrl === null || round > 1) && !order ? id : []));
+  useEffect(() => {
+    if (!isConnected) return;
+    const outdated = new AbortController();
+    // After an error, the texts so far stay, and the next connection asks again.
+    Promise.all(ids.map((id) => call('request', { id, signal: outdated.signal }))).then(setRequests, () => {});
+    return () => outdated.abort();
+  }, [ids.join(), isConnected]);
+  const prompt = steps[0]?.issueUrl === null && requests[0]?.prompt;
+  const replies = requests
+    .flatMap((one) => one.replies)
+    .map(({ question, text }) => [question ? 'Answer' : 'Message', text]);
+  const notes = steps.flatMap(({ notes = [] }) => notes.flatMap(({ text }) => (text ? [['Message', text]] : [])));
+  // A later round repeats the texts of the earlier ones.
+  const texts = new Map(
+    [...(prompt ? [['Task', prompt]] : []), ...replies, ...notes].map(([title = '', text = '']) => [text, title]),
+  );
+  return texts.size === 0 ? null : (
+    <Fold title="What the agent was told" isOpen={published === null}>
+      {[...texts].map(([text, title]) => (
+        <section key={text} class="card">
+          <h3 class="quiet">{title}</h3>
+          <p class="typed">{visible(text)}</p>
+        </section>
+      ))}
+    </Fold>
+  );
+}
 
 const commitOf = ({ result, attempts }: TaskJson): string | undefined =>
   result?.nothingToDo
@@ -210,7 +257,7 @@ function Step({ step, work, nameOf }: { step: TaskJson; work: Work; nameOf: Peer
   return (
     <Fold title={title} isOpen={isCurrent && (!isEnded(step) || step.status === 'failed')}>
       {text && !isShownAbove && <Prose text={text} />}
-      {attempt > 0 ? <Log key={attempt} id={id} attempt={attempt} /> : <p class="quiet">No agent has started.</p>}
+      {attempt > 0 ? <Log key={attempt} id={id} attempt={attempt} /> : <p class="quiet">No PC has started it.</p>}
     </Fold>
   );
 }

@@ -220,7 +220,7 @@ function stateOf(allSteps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'co
     mustPass: allSteps.some(({ hasVerifyCommand }) => hasVerifyCommand),
     reliesOnMesh: addsToBranch(origin) && polled?.checks === null,
   });
-  const pull = polled && withReasonForDraft(polled, origin, concerns);
+  const pull = polled && withReasonForDraft(withoutCancelledWait(polled, last), origin, concerns);
   const facts = { origin, published, pull, head, concerns, changedAt, failures: [] };
   const findEnd = (status: Status) => [...steps, ...allSteps].find((step) => step.status === status);
   const end = findEnd('merged') ?? findEnd('closed');
@@ -253,6 +253,13 @@ function pullOf(published: TaskJson, steps: readonly TaskJson[]): PullJson | nul
   if (pull === null || pull.head !== undefined || isRequested(published)) return pull;
   const placeInLine = steps.find(({ result }) => result?.pullRequest?.placeInLine)?.result?.pullRequest?.placeInLine;
   return placeInLine === undefined ? pull : { ...pull, placeInLine };
+}
+
+/** The poller's reason is from before the cancel, until its next poll. */
+function withoutCancelledWait(pull: PullJson, lastStep: TaskJson): PullJson {
+  if (lastStep.state !== 'cancelled' || polledReasonOf(pull) !== 'agent-working') return pull;
+  const { merge: _, mergeReason: __, waitsFor: ___, ...others } = pull;
+  return others;
 }
 
 /** A draft of the mesh that `/peer merge` can end waits for that comment, and not for a fix. */

@@ -127,3 +127,10 @@ describe('a failed follow-up', () => {
     expect(stateOf(issue({ stopped: true }), review)).toBe('in-review, review, issue');
   });
 });
+
+it('a cancelled follow-up ends the wait for it before the next poll', () => {
+  const opened = step('issue', 1, pushed(1, true, { merge: 'step', mergeReason: 'agent-working' }));
+  const reasonAfter = (state: 'assigned' | 'cancelled') =>
+    workOf(opened, followUp('review:9', 2, { state })).pull?.mergeReason;
+  expect([reasonAfter('assigned'), reasonAfter('cancelled')]).toEqual(['agent-working', undefined]);
+});

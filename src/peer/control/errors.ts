@@ -91,6 +91,11 @@ export function validateRequest<T>(value: unknown, ...schemas: readonly z.ZodTyp
   const hints = unknownKeys.flatMap((key) => replacedFields.get(key) ?? []);
   if (hints.length > 0) throw new ControlError('bad-request', `the body: ${hints.join(', and ')}`);
   const [issue] = issues;
+  if (issue?.code === 'too_big' && issue.origin === 'string') {
+    const max = Number(issue.maximum);
+    const limit = max % 1_024 === 0 ? `${max / 1_024} KiB` : `${max} characters`;
+    throw new ControlError('bad-request', `the ${issue.path.join('.')} is longer than ${limit}: shorten it`);
+  }
   const problem = (issue?.message ?? 'malformed').replace(/\s+/g, ' ');
   throw new ControlError('bad-request', `${issue?.path.join('.') || 'the body'}: ${problem}`);
 }

@@ -127,6 +127,7 @@ describe.skipIf(program === null)('the page on a phone, in Chromium if it is on 
 
   it.each([
     ['has already ended (cancelled)', { state: 'cancelled', status: 'cancelled', result: null }],
+    ['Answer the question', { state: 'failed', status: 'needs-answer', question: 'Which?', result: null }],
     ['Starting again opens a second one', { status: 'in-review' }],
   ])('says "%s" before it starts an issue again', async (text, end) => {
     const page = await openPage();
@@ -275,7 +276,7 @@ describe.skipIf(program === null)('the page on a phone, in Chromium if it is on 
     await cards.first().waitFor();
     expect(await cards.allInnerTexts()).toEqual(['Cents are right.', 'It rounds.']);
     await page.locator('summary:has(.step)').last().click();
-    await page.getByText('No agent has started.').waitFor();
+    await page.getByText('No PC has started it.').waitFor();
     expect(await page.getByText('Cents are right.').count()).toBe(1);
   });
 

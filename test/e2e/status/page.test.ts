@@ -241,6 +241,9 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     const withheld: TaskJson = { ...other, state: 'failed', status: 'failed', result: null, attempts };
     const page = await signInWith(context, [draft, withheld], '--write');
     expect(await page.getByRole('link', { name: 'Remove it' }).innerText()).toContain('Not verified');
+    await page.getByRole('link', { name: 'Remove it' }).click();
+    await page.getByRole('heading', { name: 'Remove it' }).waitFor();
+    expect(await page.getByRole('main').innerText()).not.toContain('must be ready for review');
     await page.getByRole('link', { name: 'Add a workflow' }).click();
     await page.getByLabel('Or ask the agent for a change').waitFor();
     expect(await page.getByRole('main').locator('button.primary').count()).toBe(0);
@@ -329,6 +332,9 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     await main.getByText('its checks pass').click();
     expect(await main.locator('.check').innerText()).toMatch(/^grep -q Hello greet.js\s+passes$/);
     await inspect(page, 'diff');
+    await main.getByText('What the agent was told').click();
+    await main.locator('.typed', { hasText: 'Use Hello' }).waitFor();
+    expect(await main.locator('.typed').allInnerTexts()).toEqual(['Fix the greeting', 'Use Hello']);
 
     await page.goto(planUrl);
     await press(page, 'button', 'Approve plan');

@@ -80,3 +80,11 @@ export const handoverRequestSchema = z.strictObject({ draft: localDraftSchema, a
 
 /** `holders` lists the names of the other PCs that store a copy of the work. */
 export const handoverReplySchema = z.object({ reply: submitReplySchema, holders: z.array(z.string()) });
+
+/** The reply of `GET /api/tasks/{id}/request`. */
+export const requestReplySchema = z.object({
+  /** Null if the task is about an issue or a pull request, whose text is on the forge. */
+  prompt: z.string().nullable(),
+  /** The answers, corrections and requests that the task has got, oldest first. `question` may be empty. */
+  replies: z.array(z.object({ question: z.string(), text: z.string() })),
+});

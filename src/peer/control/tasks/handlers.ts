@@ -1,6 +1,7 @@
 import type { Context } from 'hono';
 import type { z } from 'zod';
 import { asField } from '../../../base/text/option-text.ts';
+import { repliesOf } from '../../../protocol/conversation/replies.ts';
 import { type Draft, localDraftSchema } from '../../../protocol/task/draft.ts';
 import { existingBranchOf, handoverOf } from '../../../protocol/task/source.ts';
 import { type TaskId, wallMs } from '../../../protocol/values/ids.ts';
@@ -69,6 +70,13 @@ export function taskHandlers(
   return {
     tasks: () => tasksJson(service.view()),
     task: ({ id }) => foundTaskJson(service.view(), requireTask(service, id)),
+    request: ({ id }) => {
+      const found = requireTask(service, id);
+      if (found.type !== 'found') return { prompt: null, replies: [] };
+      const { body } = found.view.task;
+      const replies = repliesOf(body).flatMap(({ question, text }) => (text ? { question, text } : []));
+      return { prompt: body.source.type === 'prompt' ? body.prompt : null, replies };
+    },
     log: async ({ id, query: { attempt = null, offset } }) => {
       const { task } = identify(requireTask(service, id));
       const chunk = await service.readLog({ task, attempt, offset, limitBytes: logChunkBytes });
