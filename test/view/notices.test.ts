@@ -129,7 +129,7 @@ it('an approved pull request keeps its place while its repair waits for an agent
   const textWith = (change: Partial<TaskJson>) =>
     describeStatus(statusWith({ tasks: [opened, followUp('conflict:1', 2, change)] }), nowMs, 80);
   const text = textWith({ waiting: { type: 'declined', declined } });
-  expect(text).toMatch(/Merging 1\n.*PR #2 · conflict waits for an agent/);
+  expect(text).toMatch(/Merging 1\n.*PR #2 · conflict waits for a PC/);
   expect(text).toMatch(/beta is outside its working hours .*To\sstart\snow/s);
   expect(text).not.toContain('resolving');
   expect(textWith({ state: 'assigned' })).toContain('resolving a conflict');

@@ -189,7 +189,7 @@ describe('a result opens with', () => {
 test('a queued repair names its pull request, also in a pipe', () => {
   const repair = followUp(`conflict:${commit(1)}`, 2, { waiting: { type: 'declined', declined: [] } });
   expect(describeGroups([step('Fix it', 1, pushed(1, true)), repair], nameOf, nowMs, null)).toContain(
-    'PR #2 · conflict waits for an agent',
+    'PR #2 · conflict waits for a PC',
   );
 });
 

@@ -24,6 +24,7 @@ import { createRunnerDeps, type RunnerDeps } from '../context/deps.ts';
 import type { AgentRunnerOptions } from '../context/runner-options.ts';
 import type { Executor } from '../executors/executor.ts';
 import { reviewForPeer } from '../review/review-for-peer.ts';
+import { allowsExtraSlot } from '../testing/extra-slot.ts';
 import { Attempt } from './attempt.ts';
 
 /** Minimum interval between log cleanups. */
@@ -105,7 +106,9 @@ export class Runner implements AgentRunner {
    * mirror.
    */
   fitness(repository: Repository): RepositoryFitness {
-    return this.#deps.access.fitness(repository);
+    const { access, liveSettings } = this.#deps;
+    const hasExtraSlot = allowsExtraSlot([repository], { ...this.#deps, ...liveSettings.current });
+    return { ...access.fitness(repository), ...(!hasExtraSlot && { hasNoExtraSlot: true }) };
   }
 
   /** Reads a chunk of the log of an attempt on this PC. */

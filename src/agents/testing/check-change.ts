@@ -12,6 +12,7 @@ import type { Deadline } from '../../project/run/shell/shell.ts';
 import { findForeignLines } from './agent-setup/foreign-lines.ts';
 import type { CheckHistory } from './check-history.ts';
 import { createHookJob } from './commit-hook.ts';
+import { doubtFailureInExtraSlot } from './extra-slot.ts';
 import type { Project } from './project.ts';
 import { describeSettings } from './settings-facts.ts';
 import type { ChangeUnderTest } from './verifier.ts';
@@ -60,6 +61,7 @@ export async function checkChange(
     checkout.withFreePorts(() => verifier.verify(change, hookJobs, failedSuiteIds, deadline), deadline),
   );
   const own = found instanceof LimitError ? createVerdict('not-run', { problem: toLimitCause(found) }) : found;
+  doubtFailureInExtraSlot(context, own);
   const annotated: Verdict = {
     ...own,
     ...describeSettings(own, context),

@@ -10,7 +10,7 @@ export interface QueuedTask {
   readonly specialties: readonly string[];
   /** Whether the work is finished, and waits for another PC to test it. */
   readonly isMoved: boolean;
-  /** Whether the task continues work that a person has replied to. */
+  /** Whether the task replies to a person, or to what has happened on a pull request, such as a conflict. */
   readonly isReply: boolean;
   /**
    * Set while the task may be the cause of an outage on this PC: the time of its last server error. Such a task goes
@@ -26,8 +26,8 @@ const isOwn = ({ specialties }: QueuedTask, offered: readonly string[]): boolean
   specialties.some((specialty) => specialty !== 'general' && offered.includes(specialty));
 
 /**
- * Returns the order in which a PC with these specialties starts tasks: by priority, then moved work, then work
- * that a person has replied to, then the oldest. Waiting never raises a priority. Screens pass no specialties.
+ * Returns the order in which a PC with these specialties starts tasks: by priority, then moved work, then replies
+ * and follow-ups, then the oldest. Waiting never raises a priority. Screens pass no specialties.
  */
 export function queueOrderOf(specialties: readonly string[] = []): (a: QueuedTask, b: QueuedTask) => number {
   const waitsSince = (task: QueuedTask): number =>

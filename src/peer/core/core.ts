@@ -189,9 +189,7 @@ export class Core {
     const known = worker.findClaimant(run);
     if (known !== undefined) bidder.onReport(known.task, report, step);
     if (known !== undefined && report.type === 'afresh') locator.onStartedAfresh(known, step);
-    const explained = known
-      ? locator.applyReport(known, bidder.explainLackOfFunds(known.task, report, step), step)
-      : report;
+    const explained = known ? locator.applyReport(known, bidder.explainLackOfFunds(known, report, step), step) : report;
     worker.onAgentReport(run, usagePolicy.applyReport(run, explained, step), step);
     worker.handOverRunsAtLimit(step);
     bidder.scheduleBids(step);

@@ -26,7 +26,7 @@ export function followUpGoalOf({ key }: Pick<TaskJson, 'key'>): string | null {
 const followUpWaits = {
   review: 'comments wait for an agent',
   checks: 'failed checks wait for an agent',
-  conflict: 'conflict waits for an agent',
+  conflict: 'conflict waits for a PC',
   recheck: 'recheck waits for a PC',
 } as const;
 

@@ -304,6 +304,8 @@ export class Workers implements VirtualAgents {
   *#recheck(work: RunningAttempt): Waiting<Ending> {
     const { host, job } = work;
     yield* sleeping(host, this.#durationMs(work));
+    if (job.isInExtraSlot && isChangeAtFault(this.#checks.run(host.peer, job.task, this.#checks.hasBug(job.task))))
+      return { type: 'refused', why: leftUnfunded };
     const { own } = this.#check(work, this.#checks.hasBug(job.task), null);
     const report = toRecheckReport(own);
     if (job.retest?.coverage && isWeakerThan(own, job.retest.coverage))

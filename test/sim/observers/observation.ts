@@ -69,7 +69,14 @@ type PeerObservation =
   | OfEvent<'generation'>
   | OfEvent<'taken-over'>
   | OfEvent<'fork-met'>
-  | ({ readonly type: 'agent-started'; readonly job: Job; readonly running: number; readonly capacity: number } & Means)
+  | ({
+      readonly type: 'agent-started';
+      readonly job: Job;
+      /** The normal slots that are in use. */
+      readonly running: number;
+      readonly capacity: number;
+      readonly extraSlots?: { readonly used: number; readonly available: number };
+    } & Means)
   /** The agent side gets a note. Whether the agent hears it is in its reports. */
   | { readonly type: 'agent-told'; readonly run: RunId; readonly note: Note }
   | { readonly type: 'agent-stopped'; readonly run: RunId; readonly reason: StopReason }

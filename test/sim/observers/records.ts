@@ -13,6 +13,8 @@ export interface PeerSpec {
   readonly role?: 'client';
   readonly specialties?: readonly string[];
   readonly capacity?: number;
+  /** Such a PC has no extra slot. */
+  readonly hasGpu?: boolean;
   /** Default: 4. */
   readonly idleCores?: number;
   readonly sandbox?: string;

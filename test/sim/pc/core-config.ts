@@ -39,6 +39,9 @@ export function configOf(
     random: random(`core ${spec.name} ${incarnation}`).next,
     idleCoresAtStart: spec.idleCores ?? 4,
     sandbox: spec.sandbox ?? null,
-    fitness: (repository) => agents.fitness(spec.name, repository),
+    fitness: (repository) => ({
+      ...agents.fitness(spec.name, repository),
+      ...(spec.hasGpu && { hasNoExtraSlot: true }),
+    }),
   };
 }

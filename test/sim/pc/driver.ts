@@ -248,10 +248,12 @@ export class Driver {
       case 'start-agent': {
         const { job } = effect;
         node.agents.set(job.run, job);
-        const running = node.agents.size;
+        const used = [...node.agents.values()].filter(({ isInExtraSlot }) => isInExtraSlot).length;
+        const running = node.agents.size - used;
         records?.started.push({ ...seen, job, running });
         const capacity = node.spec.capacity ?? 1;
-        this.observe({ ...seen, type: 'agent-started', job, running, capacity, ...this.#meansOf(node) });
+        const extraSlots = { used, available: capacity === 0 || node.spec.hasGpu ? 0 : 1 };
+        this.observe({ ...seen, type: 'agent-started', job, running, capacity, extraSlots, ...this.#meansOf(node) });
         return agents.start(this.#agentHost(node), job);
       }
       case 'publish': {

@@ -54,7 +54,10 @@ test.each<[Partial<PullJson>, string]>([
     { merge: 'rules', waitsFor: 'a review by @acme/web' },
     'waits for you: the pull request needs a review by @acme/web',
   ],
-  [{ merge: 'step', waitsFor: 'a review by @acme/web' }, 'waits for the mesh: an agent is working on the pull request'],
+  [
+    { merge: 'step', waitsFor: 'a review by @acme/web' },
+    'waits for the mesh: a follow-up on the pull request has not finished yet',
+  ],
   [{ review: 'approved', checks: 'passed' }, 'approved, CI passed'],
 ])('%o reads: %s', (pull, text) => {
   expect(pullStateText(pushed(1, true, pull).result.pullRequest)).toBe(text);

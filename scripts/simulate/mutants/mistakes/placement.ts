@@ -9,8 +9,34 @@ export const placementMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/worker/worker.ts',
-        find: '!mayStart || this.runningCount >= this.#config.capacity',
+        find: '!mayStart || !hasSlot',
         replace: '!mayStart',
+      },
+    ],
+  },
+  {
+    id: 'many-extra-slots',
+    mistake: 'Placement: a full peer accepts any number of rechecks',
+    breaks: ['I7'],
+    profile: 'rechecks',
+    edits: [
+      {
+        file: 'src/peer/core/worker/worker.ts',
+        find: ' && !this.#unendedRuns.some((run) => run.isInExtraSlot)',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'extra-slot-for-any-task',
+    mistake: 'Placement: a full peer gives its extra slot to a task that needs an agent',
+    breaks: ['I7'],
+    profile: 'rechecks',
+    edits: [
+      {
+        file: 'src/peer/core/worker/bidder.ts',
+        find: 'fitsExtraSlot(entry) && worker.offersExtraSlot',
+        replace: 'worker.offersExtraSlot',
       },
     ],
   },

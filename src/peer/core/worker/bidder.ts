@@ -13,6 +13,7 @@ import { type MonoMs, monoMs, type PeerId, type TaskId, type WallMs } from '../.
 import type { Membership } from '../mesh/membership.ts';
 import type {
   BidQueries,
+  Claimant,
   ClaimQueries,
   EarlierWorkQueries,
   OrphanQueries,
@@ -27,6 +28,7 @@ import type { WatchEntries } from '../watches/entries.ts';
 import type { Watches } from '../watches/watches.ts';
 import { type Availability, needsAgent } from './availability.ts';
 import { adjustBidForEarlierWork } from './earlier-work.ts';
+import { fitsExtraSlot } from './extra-slot.ts';
 import type { AssignmentTerms } from './jobs.ts';
 import { type ModelWaits, willBid } from './model-waits.ts';
 import type { UsagePolicy } from './usage/usage-policy.ts';
@@ -106,7 +108,8 @@ export class Bidder implements BidQueries {
     const now = step.wallMs;
     const { config, catalogue, availability, mover, claims, locator, watches } = this.#deps;
     const entry = catalogue.get(task);
-    if (entry === undefined) return { mayStart: false, agent: null, mustTest: false, needsClaim: false };
+    if (entry === undefined)
+      return { mayStart: false, agent: null, mustTest: false, needsClaim: false, mayUseExtraSlot: false };
     const refusal =
       watches.findDecline(entry.task.body.repository, config) ??
       mover.findDecline(entry, now) ??
@@ -118,6 +121,7 @@ export class Bidder implements BidQueries {
       agent: obstacle === null ? agent : null,
       mustTest: availability.mustTest(entry.task),
       needsClaim: claims.needsClaim(entry.task, step.monoMs),
+      mayUseExtraSlot: this.#mayUseExtraSlot(entry),
       ...locator.jobFieldsFor(entry, attempt, step.monoMs),
     };
   }
@@ -188,8 +192,11 @@ export class Bidder implements BidQueries {
 
   /** Schedules bids if tasks are waiting and slots are free. Calls are debounced. */
   scheduleBids(step: Step): void {
-    if (this.#freeSlots > 0 && !this.#waiting.isEmpty(step) && this.#canBid(step))
-      this.#scheduleCheck(bidDebounceMs, step);
+    const { worker, catalogue } = this.#deps;
+    const hasWork = worker.offersExtraSlot
+      ? catalogue.waitingTasks().some(fitsExtraSlot)
+      : this.#freeSlots > 0 && !this.#waiting.isEmpty(step);
+    if (hasWork && this.#canBid(step)) this.#scheduleCheck(bidDebounceMs, step);
   }
 
   onTimer(timerSequence: number, step: Step): void {
@@ -235,10 +242,18 @@ export class Bidder implements BidQueries {
       this.#waiting.markInterrupted(task.id, entry.state.attemptsStarted + 1, step);
   }
 
-  /** A run without funds leaves work that needs an agent. Unless that work has been moved, this is an ordinary limit. */
-  explainLackOfFunds(task: Task, report: AgentReport, step: Step): AgentReport {
-    const state = this.#deps.catalogue.get(task.id)?.state;
+  /**
+   * A run without funds leaves work that needs an agent. Unless that work has been moved, this is an ordinary limit. A run
+   * in the extra slot ends in the same way, after which every version knows that the task needs a normal slot.
+   */
+  explainLackOfFunds({ id, task }: Claimant, report: AgentReport, step: Step): AgentReport {
+    const { config, catalogue, worker } = this.#deps;
+    const state = catalogue.get(task.id)?.state;
     const lacksFunds = report.type === 'refused' && report.why.code === 'work-moved' && report.why.needsAgent;
+    if (lacksFunds && worker.isInExtraSlot(id)) {
+      const { capacity } = config;
+      return { type: 'quota', until: null, why: { code: 'busy', running: capacity, capacity }, costUsd: null };
+    }
     if (!lacksFunds || state === undefined || isMovedWork(task.body, state)) return report;
     const { obstacle } = this.#deps.availability.chooseAgent(task, false, step.wallMs);
     const { until = null, why = { code: 'other' } } = obstacle ?? {};
@@ -283,6 +298,16 @@ export class Bidder implements BidQueries {
 
   get #freeSlots(): number {
     return this.#deps.config.capacity - this.#deps.worker.runningCount;
+  }
+
+  /** How many tasks this peer could start now. */
+  get #offeredSlots(): number {
+    return this.#deps.worker.offersExtraSlot ? 1 : this.#freeSlots;
+  }
+
+  #mayUseExtraSlot(entry: CatalogueEntry): boolean {
+    const { config, worker } = this.#deps;
+    return fitsExtraSlot(entry) && worker.offersExtraSlot && !config.fitness(entry.task.body.repository).hasNoExtraSlot;
   }
 
   get #busyDecline(): Decline {
@@ -343,7 +368,8 @@ export class Bidder implements BidQueries {
       (noAccess && decline(noAccess)) ??
       mover.findDecline(entry, now) ??
       locator.findDecline(entry, entry.state.attemptsStarted + 1, step);
-    const refusal = findDecline(requirementOf(body), { specialties, capacity, running: worker.runningCount }, obstacle);
+    const running = this.#mayUseExtraSlot(entry) ? 0 : worker.runningCount;
+    const refusal = findDecline(requirementOf(body), { specialties, capacity, running }, obstacle);
     if (refusal !== null) return this.#findMissingModel(entry, refusal, now) ?? refusal;
     const bid = createBid(body.requires.specialties, {
       isUnfit: mover.isUnfit(body, now),
@@ -385,8 +411,8 @@ export class Bidder implements BidQueries {
       return goesFirst(task) ? { ...task, isMoved: true } : task;
     };
     return shortlist({
-      tasks: tasks.map(toQueued),
-      self: { specialties: this.#deps.config.specialties, freeSlots: this.#freeSlots },
+      tasks: tasks.filter(({ entry }) => this.#freeSlots > 0 || fitsExtraSlot(entry)).map(toQueued),
+      self: { specialties: this.#deps.config.specialties, freeSlots: this.#offeredSlots },
       others,
       // O1: only an auction shows whether a task must wait for its model, and an orphan has no leader to hold one.
       mayBid: ({ entry, needsTakeover }) => this.#computeAnswer(entry, step, needsTakeover).type === 'bid',
@@ -413,7 +439,7 @@ export class Bidder implements BidQueries {
 
   /** A shortlist also has the tasks that cannot start, and those that another free PC is as likely to get. */
   #pickNext(tasks: readonly WaitingTask[], step: Step): readonly WaitingTask[] {
-    return tasks.filter((task) => !this.#waiting.isStuck(task, step)).slice(0, Math.max(0, this.#freeSlots));
+    return tasks.filter((task) => !this.#waiting.isStuck(task, step)).slice(0, Math.max(0, this.#offeredSlots));
   }
 
   /** Whether a slot remains for this task after the tasks ahead of it in the queue. */

@@ -40,6 +40,8 @@ export interface Run {
   readonly id: RunId;
   readonly task: Task;
   readonly attempt: number;
+  /** A run stays in the extra slot even if another slot becomes free. See `extra-slot.ts`. */
+  readonly isInExtraSlot: boolean;
   readonly replicator: CheckpointReplicator;
   readonly link: LeaderLink;
   phase: RunPhase;
@@ -60,10 +62,17 @@ export interface Run {
   acknowledgedNoteKeys: readonly string[];
 }
 
-export const createRun = (task: Task, assignment: MessageOf<'assign'>, leader: PeerId, step: Step): Run => ({
+export const createRun = (
+  task: Task,
+  assignment: MessageOf<'assign'>,
+  leader: PeerId,
+  isInExtraSlot: boolean,
+  step: Step,
+): Run => ({
   id: runIdOf(task.id, assignment.attempt),
   task,
   attempt: assignment.attempt,
+  isInExtraSlot,
   replicator: new CheckpointReplicator(),
   link: { leader, ackedAt: step.monoMs, sentAtByNumber: new Map() },
   phase: { name: 'claiming', assignment },

@@ -75,9 +75,23 @@ export class Worker implements RunQueries {
     }
   }
 
-  /** The number of runs that have not ended. Must never exceed this peer's capacity (invariant I7). */
+  /** The number of normal slots in use. Must never exceed this peer's capacity (invariant I7). */
   get runningCount(): number {
-    return [...this.#runs.values()].filter(({ phase }) => phase.name !== 'reporting').length;
+    return this.#unendedRuns.filter(({ isInExtraSlot }) => !isInExtraSlot).length;
+  }
+
+  /** Whether a task that needs no agent would get the extra slot now. A free normal slot comes first. */
+  get offersExtraSlot(): boolean {
+    const { capacity } = this.#config;
+    return capacity > 0 && this.runningCount >= capacity && !this.#unendedRuns.some((run) => run.isInExtraSlot);
+  }
+
+  isInExtraSlot(id: RunId): boolean {
+    return this.#runs.get(id)?.isInExtraSlot === true;
+  }
+
+  get #unendedRuns(): readonly Run[] {
+    return [...this.#runs.values()].filter(({ phase }) => phase.name !== 'reporting');
   }
 
   /** Whether nothing is running and every outcome is confirmed. */
@@ -111,13 +125,14 @@ export class Worker implements RunQueries {
     const isUsed = (this.#lastAcceptedAttempt.get(id) ?? 0) >= attempt;
     // After a fork, the surviving history may reach a number that the other has used here. Silence would count as a lapse.
     if (isUsed && entry?.state.generation == null) return;
-    const { mayStart } = terms;
-    if (entry === undefined || isUsed || !mayStart || this.runningCount >= this.#config.capacity) {
+    const { mayStart, mayUseExtraSlot } = terms;
+    const hasSlot = mayUseExtraSlot || this.runningCount < this.#config.capacity;
+    if (entry === undefined || isUsed || !mayStart || !hasSlot) {
       const outcome: Outcome = { type: 'refused', why: entry === undefined ? { code: 'other' } : this.#busyCause };
       return step.send(from, { type: 'outcome', task: id, attempt, outcome, costUsd: null, checkpoint: null });
     }
     this.#lastAcceptedAttempt.set(id, attempt);
-    const run = createRun(entry.task, message, from, step);
+    const run = createRun(entry.task, message, from, mayUseExtraSlot, step);
     this.#runs.set(run.id, run);
     if (!terms.needsClaim) this.onMayStart(run.id, terms, step);
     this.#reporter.heartbeat(run, step);
@@ -129,7 +144,10 @@ export class Worker implements RunQueries {
     const entry = run && this.#catalogue.get(run.task.id);
     if (entry === undefined || run?.phase.name !== 'claiming') return;
     if (!terms.mayStart) return this.#apply(run, { type: 'unavailable', why: this.#busyCause }, step);
-    const job = this.#jobs.create(entry, run.phase.assignment, terms, step);
+    const { assignment } = run.phase;
+    const job: Job = run.isInExtraSlot
+      ? { ...this.#jobs.create(entry, assignment, { ...terms, agent: null }, step), isInExtraSlot: true }
+      : this.#jobs.create(entry, assignment, terms, step);
     run.agent = job.agent;
     run.resumedWork = job.saved;
     run.notes = job.notes ?? [];

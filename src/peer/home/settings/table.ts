@@ -87,7 +87,8 @@ export const settings = {
     type: t.wholeNumber(1_000),
     default: 1,
     flag: { usage: '--capacity <n>', help: 'how many tasks to run at the same time' },
-    description: 'How many tasks this PC runs at the same time. With 0, the PC takes no work.',
+    description:
+      'How many tasks this PC runs at the same time, apart from [one that needs no agent](../guides/placement.md#merges-do-not-wait-for-agents). With 0, the PC takes no work.',
   },
   executor: {
     type: t.oneOf(Executors),

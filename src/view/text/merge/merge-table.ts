@@ -214,8 +214,8 @@ export const mergeTable: MergeTable = {
   'agent-working': {
     ...wait,
     wire: 'step',
-    label: 'An agent is working',
-    text: 'an agent is working on the pull request',
+    label: 'Follow-up in progress',
+    text: 'a follow-up on the pull request has not finished yet',
   },
   'request-waiting': {
     ...wait,

@@ -50,8 +50,8 @@ export function describeWaitingRepair(work: Work | null): string | null {
   const repair = work?.steps.find((step) => isConflictRepair(step) && awaitsAgent(step));
   if (repair === undefined) return null;
   const wait = findAgentWait(repair.waiting);
-  const cause = wait === null ? '' : `, because ${describeAgentWait(wait.causes)}`;
-  return `Its repair waits for an agent${cause}. For details, run \`peer task ${shortTaskId(repair.id)}\`.`;
+  const subject = wait === null ? 'a PC' : `an agent, because ${describeAgentWait(wait.causes)}`;
+  return `Its repair waits for ${subject}. For details, run \`peer task ${shortTaskId(repair.id)}\`.`;
 }
 
 const withNote = (section: VerdictSection, note: string): VerdictSection => ({

@@ -65,7 +65,7 @@ describe('the queue', () => {
     expect(backlog.starts()).toEqual(['old', 'own', 'recent', 'own but low'].map((title) => `${title} on alpha`));
   });
 
-  it('starts work that a person has replied to before older tasks of its priority', () => {
+  it('starts replies and follow-ups before older tasks of its priority', () => {
     const backlog = new Backlog(alone);
     const pull = { type: 'pull', number: 3, url: '', branch: 'peer/issue-1', threads: [] as number[] } as const;
     backlog.add('new issue', {}, 90 * minuteMs);
@@ -75,7 +75,7 @@ describe('the queue', () => {
     backlog.add('answer', { answers: [{ question: 'Which?', answer: 'This.' }] });
     backlog.add('review', { source: { ...pull, why: 'reviews' } });
     backlog.add('urgent', { priority: 'high' });
-    const order = ['urgent', 'answer', 'review', 'new issue', "bot's review", 'failed check', 'low answer'];
+    const order = ['urgent', "bot's review", 'failed check', 'answer', 'review', 'new issue', 'low answer'];
     expect(backlog.starts()).toEqual(order.map((title) => `${title} on alpha`));
   });
 

@@ -3,7 +3,7 @@ import { type RunId, taskOfRun } from '../../../../src/protocol/values/ids.ts';
 import { addUsd, remainingUsd } from '../../../../src/protocol/values/money.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
 import type { Report } from '../oracle.ts';
-import { isRecheckTask } from './rechecks.ts';
+import { isConflictTask, isRecheckTask } from './rechecks.ts';
 
 interface Knowledge {
   /** The end of each agent's usage limit, by the peer's wall clock. */
@@ -92,7 +92,8 @@ export class WithinFunds implements Observer {
 
   #onStart(started: ObservationOf<'agent-started'>): void {
     const { at, peer, job, day, dailyUsd } = started;
-    const needsNoAgent = job.saved?.checkpoint.finished || job.saved?.checkpoint.awaits === 'checks';
+    const needsNoAgent =
+      job.saved?.checkpoint.finished || job.saved?.checkpoint.awaits === 'checks' || isConflictTask(job.task);
     if (isRecheckTask(job.task) || (job.isUnfunded && job.spendableUsd === 0 && needsNoAgent)) return;
     const funds = this.#fundsOf(peer);
     const { known } = funds;

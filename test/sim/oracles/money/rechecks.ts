@@ -8,6 +8,9 @@ import type { Report } from '../oracle.ts';
 export const isRecheckTask = ({ body: { source } }: Pick<Task, 'body'>): boolean =>
   source.type === 'pull' && source.why === 'recheck';
 
+export const isConflictTask = ({ body: { source } }: Pick<Task, 'body'>): boolean =>
+  source.type === 'pull' && source.why === 'conflict';
+
 const limits: readonly Cause['code'][] = ['usage-limit', 'daily-budget', 'mesh-budget'];
 
 /** I24: a recheck gets no agent and no money, and no peer declines it for lack of quota or budget. */

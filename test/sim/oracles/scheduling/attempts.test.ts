@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import type { Job } from '../../../../src/protocol/agent.ts';
 import { startPublishing } from '../../../../src/protocol/state.ts';
 import { runIdOf } from '../../../../src/protocol/values/ids.ts';
-import type { Observation } from '../../observers/observation.ts';
+import type { Observation, ObservationOf } from '../../observers/observation.ts';
 import {
   accepts,
   assignedTo,
@@ -13,6 +14,7 @@ import {
   task,
   versionOf,
 } from '../histories.ts';
+import { WithinCapacity } from './attempts.ts';
 
 describe('I6 (a majority of the electors assigns each attempt)', () => {
   it('is violated by an attempt that no majority has assigned', () => {
@@ -44,5 +46,21 @@ describe('I7 (no peer exceeds its capacity)', () => {
     const history = majorityAccepts(versionOf(1, 1), value);
     expect(found(recorded(), ...history, starts('gamma', 1, 2, 2))).toEqual([]);
     expect(found(recorded(), ...history, starts('gamma', 1, 2, 1))).toEqual(['I7']);
+  });
+
+  it('allows one recheck or conflict without an agent in the extra slot', () => {
+    const violationsOf = (why: 'recheck' | 'conflict' | 'checks', fields: Partial<Job>, used = 1, available = 1) => {
+      const start = starts('gamma', 1) as ObservationOf<'agent-started'>;
+      const source = { type: 'pull' as const, number: 1, url: 'u', branch: 'b', why, threads: [] };
+      const task = { ...start.job.task, body: { ...start.job.task.body, source } };
+      const job: Job = { ...start.job, task, isInExtraSlot: true, ...fields };
+      const texts: string[] = [];
+      new WithinCapacity(({ text }) => texts.push(text)).see({ ...start, job, extraSlots: { used, available } });
+      return texts.length;
+    };
+    const unfunded = { isUnfunded: true, spendableUsd: 0 } as const;
+    expect([violationsOf('recheck', {}), violationsOf('conflict', unfunded)]).toEqual([0, 0]);
+    expect([violationsOf('recheck', {}, 2), violationsOf('recheck', {}, 1, 0)]).toEqual([1, 1]);
+    expect([violationsOf('conflict', { agent: 'codex' }), violationsOf('checks', unfunded)]).toEqual([1, 1]);
   });
 });

@@ -1,6 +1,8 @@
+import type { Job } from '../../../../src/protocol/agent.ts';
 import { type RunId, taskOfRun } from '../../../../src/protocol/values/ids.ts';
 import { attemptOfRun, type Observation, type ObservationOf, type Observer } from '../../observers/observation.ts';
 import type { GrowingRegisters } from '../election/registers.ts';
+import { isConflictTask, isRecheckTask } from '../money/rechecks.ts';
 import type { IdOf, Report } from '../oracle.ts';
 
 /**
@@ -55,7 +57,10 @@ export class QuorateAttempts implements Observer {
   }
 }
 
-/** I7: no peer runs more attempts than its capacity. */
+/**
+ * I7: no peer runs more attempts than its capacity, apart from one recheck or conflict in its extra slot. That one has no
+ * agent and no money. A PC without a capacity, or with a GPU, has no extra slot.
+ */
 export class WithinCapacity implements Observer {
   readonly #report: Report;
 
@@ -64,13 +69,22 @@ export class WithinCapacity implements Observer {
   }
 
   see(observation: Observation): void {
-    if (observation.type !== 'agent-started' || observation.running <= observation.capacity) return;
-    const { at, peer, job, running, capacity } = observation;
-    this.#report({
-      invariant: 'I7',
+    if (observation.type !== 'agent-started') return;
+    const {
       at,
-      task: job.task.id,
-      text: `${peer} runs ${running} attempts, but has a capacity of ${capacity}`,
-    });
+      peer,
+      job,
+      running,
+      capacity,
+      extraSlots: { used, available } = { used: 0, available: 0 },
+    } = observation;
+    const wrong = (text: string): void =>
+      this.#report({ invariant: 'I7', at, task: job.task.id, text: `${peer} ${text}` });
+    if (running > capacity) wrong(`runs ${running} attempts, but has a capacity of ${capacity}`);
+    if (used > available) wrong(`uses ${used} extra slots, but has ${available}`);
+    if (job.isInExtraSlot && !isFreeOfAgents(job)) wrong('gives its extra slot to work that may start an agent');
   }
 }
+
+const isFreeOfAgents = ({ task, agent, isUnfunded, spendableUsd }: Job): boolean =>
+  agent === undefined && (isRecheckTask(task) || (isConflictTask(task) && isUnfunded === true && spendableUsd === 0));

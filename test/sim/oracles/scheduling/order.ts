@@ -1,3 +1,4 @@
+import type { Job } from '../../../../src/protocol/agent.ts';
 import { isReplyToWork } from '../../../../src/protocol/conversation/replies.ts';
 import type { Task } from '../../../../src/protocol/record.ts';
 import { defaultTiming } from '../../../../src/protocol/timing.ts';
@@ -24,8 +25,10 @@ interface Waiting {
 export const mayTake = (specialties: readonly string[], { body: { requires } }: Task): boolean =>
   !requires.explicit || requires.specialties.every((specialty) => specialties.includes(specialty));
 
+const continuesWork = ({ body }: Task): boolean => body.source.type === 'pull' || isReplyToWork(body);
+
 /**
- * I19: a PC starts the task with the highest priority. Of one priority it starts work that a person has replied to, and
+ * I19: a PC starts the task with the highest priority. Of one priority it starts replies and follow-ups, and
  * then the oldest. A task of its own specialty counts as one hour older. Only for runs without faults.
  */
 export class StartsInOrder implements Observer {
@@ -53,11 +56,11 @@ export class StartsInOrder implements Observer {
       const waiting = this.#waiting.get(observation.command.task);
       if (waiting !== undefined) Object.assign(waiting, { priority: observation.command.priority, changedAt: at });
     } else if (observation.type === 'agent-started') {
-      this.#onStart(observation.peer, observation.job.task.id, at);
+      this.#onStart(observation.peer, observation.job, at);
     }
   }
 
-  #onStart(peer: string, task: TaskId, at: number): void {
+  #onStart(peer: string, { task: { id: task }, isInExtraSlot }: Job, at: number): void {
     const started = this.#waiting.get(task);
     this.#begun.add(task);
     this.#waiting.delete(task);
@@ -69,6 +72,8 @@ export class StartsInOrder implements Observer {
         task,
         text: `started ${Math.round(at - started.overtaken.at)} ms after ${started.overtaken.text}`,
       });
+    // The extra slot takes no other task's place.
+    if (isInExtraSlot) return;
     if (started.changedAt > started.since && at - started.changedAt < closeMs) return;
     const specialties = this.#specialties.get(peer) ?? [];
     const ageOf = ({ task: { body }, since }: Waiting): number =>
@@ -79,7 +84,7 @@ export class StartsInOrder implements Observer {
       if (at - other.changedAt < closeMs || !mayTake(specialties, other.task)) continue;
       const lead =
         priorities.indexOf(other.priority) - priorities.indexOf(started.priority) ||
-        Number(isReplyToWork(other.task.body)) - Number(isReplyToWork(started.task.body));
+        Number(continuesWork(other.task)) - Number(continuesWork(started.task));
       if (lead < 0 || (lead === 0 && ageOf(other) <= ageOf(started) + closeMs)) continue;
       const why = lead > 0 ? 'is less urgent' : 'comes later in its queue';
       other.overtaken ??= { at, text: `${peer} took task ${task.slice(0, 8)}, which ${why}` };

@@ -26,13 +26,14 @@ export interface NeededRepair {
   readonly isFirst?: boolean;
   /** Whether a person has been active on the pull request since the conflict appeared. */
   readonly isAwaited?: boolean;
-  /** Whether the repair needs no agent, and is the first of any kind since a person was last active. */
+  /** Whether the repair needs no agent. Without an approval, it must also be the first since a person was last active. */
   readonly isRoutine?: boolean;
 }
 
 export type RepairProgress =
   | NeededRepair
-  | { readonly stage: 'started'; readonly since: number }
+  /** `awaitsAgent`: an attempt has found that the repair needs an agent, and no PC has one free. */
+  | { readonly stage: 'started'; readonly since: number; readonly awaitsAgent?: true }
   /** The conflict is repaired, or the forge is still looking for one. The pull request only keeps its place. */
   | { readonly stage: 'none' };
 
@@ -98,9 +99,15 @@ function findTurnHolder(line: MergeLine): MergeLineEntry | undefined {
 }
 
 /** Whether another repair or a pull request in the merge queue could make this repair useless. */
-function isRepairBlocked(entry: MergeLineEntry, { since }: NeededRepair, { entries, now }: MergeLine): boolean {
+function isRepairBlocked(
+  entry: MergeLineEntry,
+  { since, isRoutine }: NeededRepair,
+  { entries, now }: MergeLine,
+): boolean {
   const isRecent = (at: number): boolean => now - at < maxMergeLineWaitMs;
   return entries.some((other) => {
+    // An agent may be busy for an hour, and a routine repair costs nothing.
+    if (other.repair?.stage === 'started' && other.repair.awaitsAgent && entry.merge && isRoutine) return false;
     if (other.repair?.stage === 'started') return !entry.merge || isRecent(other.repair.since);
     if (other.merge?.stage !== 'in-queue' || !isRecent(other.merge.since)) return false;
     // Pull requests that pass this one must not prolong its wait.

@@ -41,7 +41,14 @@ export function* findMergeLineEntry(input: PlanInput, decision: MergeDecision): 
       : state && (yield* findMergeProgress(input, decision, approval?.at ?? 0, repair));
   if (merge === null && repair === undefined) return null;
   const inLine = toLineApproval(input, approval);
-  const entry = { number: pull.number, approval: inLine, merge: merge ?? undefined, repair };
+  const waitsInLine = merge !== null && repair?.stage === 'needed' && input.clearance.repair !== 'now';
+  const isRoutine = waitsInLine && (yield* facts.hasRoutineConflict()) === true;
+  const entry = {
+    number: pull.number,
+    approval: inLine,
+    merge: merge ?? undefined,
+    repair: isRoutine ? { ...repair, isRoutine } : repair,
+  };
   const isFirst = input.clearance.hasTurn || input.trackedPull.lastStatus?.place === 1;
   if (merge?.stage !== 'repaired' || repair?.stage !== 'needed' || isFirst) return entry;
   // A conflict can hide why an earlier turn has ended without a merge, so a second try starts at the end of the line.
@@ -75,12 +82,19 @@ function toLineApproval(input: PlanInput, approval: Approval | undefined): Merge
 const findFreshAction = ({ performedActions, now }: PlanInput): string | undefined =>
   performedActions.findLast(({ at, outcome }) => at === now && outcome === 'changed')?.id;
 
+const lacksAgent = (step: TaskJson): boolean =>
+  isConflictRepair(step) && step.state === 'open' && step.attempts.some(({ outcome }) => outcome === 'quota');
+
 function* findRepairProgress(input: PlanInput): Rule<RepairProgress | undefined> {
-  const { pull, tasks, conflictSeenAt, isMergeOnly, now } = input;
+  const { pull, tasks, work, conflictSeenAt, isMergeOnly, now } = input;
   const repairs = tasks.filter(isConflictRepair);
   const open = repairs.find(({ hasEnded }) => !hasEnded);
   if (open !== undefined || isConflictRepair({ key: findFreshAction(input) ?? '' }))
-    return { stage: 'started', since: open?.createdAt ?? now };
+    return {
+      stage: 'started',
+      since: open?.createdAt ?? now,
+      ...(work?.steps.some(lacksAgent) && { awaitsAgent: true }),
+    };
   const needed = yield* findNeededRepair(input);
   if (needed !== null && needed !== 'limit-reached') return needed;
   if (conflictSeenAt !== undefined || isMergeOnly) return undefined;

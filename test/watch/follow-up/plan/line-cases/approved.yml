@@ -34,3 +34,16 @@ that delay ends after an hour:
     - { number: 1, repair: { stage: started, since: -60 } }
     - { number: 2, merge: { stage: ready }, repair: { stage: needed, since: -60 } }
   expected: { places: [2], turn: 2, repair: 2 }
+
+a repair that waits for an agent lets a routine repair pass, but no other:
+  entries:
+    - { number: 1, merge: { stage: repaired, stallsAt: -4 }, repair: { stage: started, since: -5, awaitsAgent: true } }
+    - { number: 2, merge: { stage: ready }, repair: { stage: needed, since: -5 } }
+    - { number: 3, merge: { stage: ready }, repair: { stage: needed, since: -5, isRoutine: true } }
+  expected: { places: [3, 2, 1], turn: 3, repair: 3 }
+
+a routine repair waits behind a repair that no PC has tried:
+  entries:
+    - { number: 1, merge: { stage: repaired, stallsAt: -4 }, repair: { stage: started, since: -5 } }
+    - { number: 2, merge: { stage: ready }, repair: { stage: needed, since: -5, isRoutine: true } }
+  expected: { places: [1, 2], turn: 1 }
