@@ -9,7 +9,7 @@ import { run } from '../test/sim/run.ts';
 import { commandTimes, installedSize } from './bench/commands.ts';
 import { baseline, type Figure, failover, formatFigure, idleTraffic, latencies, throughput } from './bench/figures.ts';
 import { commentToAgent } from './bench/forge/comment.ts';
-import { mergeMany } from './bench/forge/many-pulls.ts';
+import { mergeBesideAgent, mergeMany } from './bench/forge/many-pulls.ts';
 import { taskWithOtherRepository } from './bench/forge/other-repository.ts';
 import { partsAtOnce } from './bench/forge/parts.ts';
 import { keyToNextDiff } from './bench/forge/review.ts';
@@ -78,6 +78,7 @@ const parts: readonly (readonly [string, () => Promise<readonly Figure[]>])[] = 
   ['an issue in parts, on Gitea', () => partsAtOnce(quick ? 20 : 60)],
   ['many pull requests: a change log', () => mergeMany(quick ? 5 : 15, 'CHANGELOG.md')],
   ['many pull requests: code', () => mergeMany(quick ? 5 : 15, 'routes.txt')],
+  ['merging beside an agent', () => mergeBesideAgent(quick ? 3 : 10)],
   ['reviewing', () => keyToNextDiff(quick ? 3 : 7)],
   ...tenfoldJobs.map((name) => [`tenfold the ${name}`, () => tenfold(name, quick)] as const),
   ...queues.map((name) => [`the same tasks given to ${name}`, () => measured(name)] as const),
