@@ -123,7 +123,7 @@ const toQueuedTask = (task: TaskJson): QueuedTask => ({
   createdAt: Date.parse(task.createdAt),
   specialties: task.requires,
   isMoved: findPendingMove(task) !== undefined,
-  isReply: task.isReply === true,
+  continuesWork: task.isReply === true || task.continues !== undefined,
 });
 
 /** The groups with a special sort order. All other groups show the latest change first. */

@@ -10,8 +10,8 @@ export interface QueuedTask {
   readonly specialties: readonly string[];
   /** Whether the work is finished, and waits for another PC to test it. */
   readonly isMoved: boolean;
-  /** Whether the task replies to a person, or to what has happened on a pull request, such as a conflict. */
-  readonly isReply: boolean;
+  /** Whether a person has replied to the task's work, or the task is a follow-up on a pull request. */
+  readonly continuesWork: boolean;
   /**
    * Set while the task may be the cause of an outage on this PC: the time of its last server error. Such a task goes
    * behind all others, because only another task can show whether the API works.
@@ -36,7 +36,7 @@ export function queueOrderOf(specialties: readonly string[] = []): (a: QueuedTas
     (a.deferredAt ?? 0) - (b.deferredAt ?? 0) ||
     priorityRank(b.priority) - priorityRank(a.priority) ||
     Number(b.isMoved) - Number(a.isMoved) ||
-    Number(b.isReply) - Number(a.isReply) ||
+    Number(b.continuesWork) - Number(a.continuesWork) ||
     waitsSince(a) - waitsSince(b) ||
     compareStrings(a.id, b.id);
 }

@@ -387,6 +387,7 @@ const outcomeWords: Readonly<Record<string, string>> = {
 /** The outcome `quota` covers every reason why an agent cannot work. */
 const quotaWords: Readonly<Record<string, string>> = {
   'api-down': 'met an outage',
+  busy: 'needed a free slot',
   'login-rejected': 'could not log in',
   'no-credit': 'ran out of credit',
   'no-executor': 'had no agent',

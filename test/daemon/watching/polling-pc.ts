@@ -80,9 +80,8 @@ export function pollingPc(
   /** What a peer tells Anna's `peer merge` about this pull request. */
   const previewOf = async (number: number) => {
     const forge = openForge(env, { now: clock.now }).repository(watch);
-    return (
-      (await readMergePreview(forge, watch, connect(), { number, login: 'anna' }, clock.now)) ?? expect.unreachable()
-    );
+    const mesh = { ...connect(), listPullStatuses: () => service.pulls() };
+    return (await readMergePreview(forge, watch, mesh, { number, login: 'anna' }, clock.now)) ?? expect.unreachable();
   };
 
   /** A peer that has just started on the PC of this name. Returns its poll, which takes 30 seconds. */

@@ -19,6 +19,8 @@ export const placementMutants: readonly Mutant[] = [
     mistake: 'Placement: a full peer accepts any number of rechecks',
     breaks: ['I7'],
     profile: 'rechecks',
+    // Only here several rechecks wait for a full peer.
+    size: { peers: 2, tasks: 60 },
     edits: [
       {
         file: 'src/peer/core/worker/worker.ts',
@@ -32,6 +34,7 @@ export const placementMutants: readonly Mutant[] = [
     mistake: 'Placement: a full peer gives its extra slot to a task that needs an agent',
     breaks: ['I7'],
     profile: 'rechecks',
+    size: { peers: 2, tasks: 60 },
     edits: [
       {
         file: 'src/peer/core/worker/bidder.ts',

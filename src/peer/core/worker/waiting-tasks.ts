@@ -28,7 +28,7 @@ export function toWaitingTask(entry: CatalogueEntry): WaitingTask {
     createdAt,
     specialties: requires.specialties,
     isMoved: isMovedWork(task.body, state),
-    isReply: isReplyToWork(task.body) || task.body.source.type === 'pull',
+    continuesWork: isReplyToWork(task.body) || task.body.source.type === 'pull',
   };
 }
 
