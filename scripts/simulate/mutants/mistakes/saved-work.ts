@@ -21,7 +21,7 @@ export const savedWorkMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/peer/core/tasks/saved-work.ts',
-        find: 'return mayHaveWork && step.wallMs < workExpiryOf(entry, timing);',
+        find: 'return mayHaveWork && [entry, ...retries].some(isCurrent);',
         replace: 'return false;',
       },
     ],
