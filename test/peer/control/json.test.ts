@@ -147,7 +147,7 @@ describe('a task as JSON', () => {
     const peers = service.peers();
     const whyIf = (change: Partial<Advert>): unknown => {
       const news = { unavailable: null, specialties: ['backend'], ...change };
-      service.peers = () => peers.map((one) => ({ ...one, advert: { ...one.advert, ...news } }));
+      service.peers = () => peers.map((one) => ({ ...one, connected: true, advert: { ...one.advert, ...news } }));
       return tasksJson(service)[0]?.waiting;
     };
     const codes = (...all: readonly string[]) => ({ declined: all.map((code) => ({ why: { code } })) });

@@ -33,14 +33,15 @@ export const placementMutants: readonly Mutant[] = [
     id: 'extra-slot-for-any-task',
     mistake: 'Placement: a full peer gives its extra slot to a task that needs an agent',
     breaks: ['I7'],
-    profile: 'rechecks',
-    size: { peers: 2, tasks: 60 },
+    profile: 'calm',
+    size: { peers: 1, tasks: 20 },
     edits: [
       {
         file: 'src/peer/core/worker/bidder.ts',
         find: 'fitsExtraSlot(entry) && worker.offersExtraSlot',
         replace: 'worker.offersExtraSlot',
       },
+      { file: 'src/peer/core/worker/worker.ts', find: '{ ...terms, agent: null }', replace: 'terms' },
     ],
   },
   {

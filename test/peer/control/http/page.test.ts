@@ -71,7 +71,7 @@ describe('over HTTP', () => {
     }
     return names.sort();
   }
-  const reading = ['diff', 'events', 'health', 'log', 'peers', 'status'];
+  const reading = ['diff', 'events', 'health', 'log', 'peers', 'request', 'status'];
 
   it('a read-only sign-in cannot act, by any route', async () => {
     expect(await reachableWith(await signIn('read'))).toEqual(reading);
