@@ -337,7 +337,7 @@ describe('a task is submitted', () => {
 
   describe('with a note if no PC can take it', () => {
     const advertise = (changes: Partial<Advert>) => {
-      const peers = service.peers().map((peer) => ({ ...peer, advert: { ...peer.advert, ...changes } }));
+      const peers = service.peers().map((one) => ({ ...one, connected: true, advert: { ...one.advert, ...changes } }));
       service.peers = () => peers;
     };
     const replyWith = (changes: Partial<Draft>) => {
@@ -363,6 +363,7 @@ describe('a task is submitted', () => {
     });
 
     it('because none has its specialties', async () => {
+      advertise({});
       replyWith({ requires: { specialties: ['rust'], explicit: true, reason: '' } });
       expect(await submit('--prompt x --repo ./r.git --requires rust')).toBe(0);
       expect(world.stderr[1]).toMatch(

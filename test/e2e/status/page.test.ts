@@ -332,7 +332,6 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     await main.getByText('its checks pass').click();
     expect(await main.locator('.check').innerText()).toMatch(/^grep -q Hello greet.js\s+passes$/);
     await inspect(page, 'diff');
-    await main.getByText('What the agent was told').click();
     await main.locator('.typed', { hasText: 'Use Hello' }).waitFor();
     expect(await main.locator('.typed').allInnerTexts()).toEqual(['Fix the greeting', 'Use Hello']);
 
