@@ -119,6 +119,10 @@ export const isNoLoss = (trend: Trend): boolean => trend === 'same' || trend ===
 export const areEqual = ({ before, after }: Tally): boolean =>
   before.passed === after.passed && before.skipped === after.skipped && before.deselected === after.deselected;
 
+/** Whether the second command has another filter than the first, as `-m slow` has. The same filter on fewer files deselects less. */
+export const selectsOtherTests = ({ before, after }: Tally): boolean =>
+  subtract(after.deselected, before.deselected) > 0 || subtract(after.deselected, before.passed) >= 0;
+
 /** Whether at least `count` more tests are known to pass. */
 export const gainsAtLeast = ({ before, after }: Tally, count: number): boolean =>
   subtract(after.passed, before.passed) >= count;

@@ -13,6 +13,7 @@ import {
   isNoGain,
   leavesTestsUnrun,
   passesAnyTest,
+  selectsOtherTests,
   tallyOf,
 } from '../tally.ts';
 import type { SuiteInput, SuiteJudgement } from './suite.ts';
@@ -57,6 +58,7 @@ function hasRunThem(other: TestRun, strategy: readonly TestRun[], input: SuiteIn
   const steps = stepsOf([other], input.change);
   const againstOwn = compareCounts(countsOf(stepsOf(strategy, input.change)), countsOf(steps));
   if (tally.skipped === 'more' || areEqual(againstOwn)) return false;
+  if (tally.unrun === 'more' && !selectsOtherTests(againstOwn)) return false;
   if (tally.reported === 'more') return gainsAtLeast(tally, own.newUnrunCount);
   // An edited test adds to no count. Without a narrow run, only fewer skipped tests speak for the other job.
   const runsEditedTests = ({ narrowRun }: StepResult) =>

@@ -85,11 +85,21 @@ function findFinalResults(run: PlannedStrategy, state: PlanState): Results {
  */
 export function findLostOldTests(own: PlanState, state: PlanState) {
   const [run] = planOldTests(own);
-  const strategy = run?.strategy ?? chooseStrategies(state);
-  const old = run ? findFinalResults(run, own) : deriveOldTests(state.change);
-  const isExplained = needsOldTests(own) && judgeOldTests(strategy, old, own).result !== 'pass';
-  const { lostCount } = tallyOldTests(strategy, state, old);
-  return lostCount === 0 || isExplained ? null : { lostCount, stepIds: stepIdsOf(strategy) };
+  const [strategy, old] = [run?.strategy ?? [], run ? findFinalResults(run, own) : {}];
+  if (needsOldTests(own) && judgeOldTests(strategy, old, own).result !== 'pass') return null;
+  // Where the change edits no test, the old tests are those outside its new files.
+  const editedPaths = listEditedPaths(own.edits);
+  const isDerivable = (suite: Suite): boolean =>
+    (editedPaths.length === 0 || isUnaffectedBy(suite, editedPaths)) &&
+    stepsOf(chooseStrategy(suite, own), old).length === 0;
+  const derivableIds = own.pipeline.suites.filter(isDerivable).map(({ id }) => id);
+  const others = state.pipeline.suites.flatMap((suite) =>
+    derivableIds.includes(suite.id) ? chooseStrategy(suite, state) : [],
+  );
+  const lostCount =
+    tallyOldTests(strategy, state, old).lostCount +
+    tallyOldTests(others, state, deriveOldTests(state.change)).lostCount;
+  return lostCount === 0 ? null : { lostCount, stepIds: stepIdsOf([...strategy, ...others]) };
 }
 
 export function withOldTests(verdict: Verdict, own: PlanState, state: PlanState): Verdict {

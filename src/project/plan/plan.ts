@@ -108,7 +108,7 @@ function toState(input: PlanInput): PlanState {
     ...input,
     ...edits,
     change,
-    start: withSameFailures(input.start, change),
+    start: withSameFailures(input, change),
     startTools: basePipeline.tools,
   };
 }

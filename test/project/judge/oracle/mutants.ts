@@ -23,8 +23,8 @@ export const mutants: readonly JudgeMutant[] = [
   {
     mistake: 'new tests make up for an old one that no longer runs',
     file: 'src/project/plan/old-tests.ts',
-    find: 'lostCount === 0 || isExplained',
-    replace: 'true',
+    find: 'lostCount === 0 ? null',
+    replace: 'true ? null',
   },
   {
     mistake: 'a passing test excuses a skipped one',
