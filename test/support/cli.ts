@@ -31,6 +31,8 @@ export const cleanEnv = (extra: Env = {}): NodeJS.ProcessEnv => ({
 });
 
 export interface CliOptions {
+  /** Takes away the terminal in which the tests run, as a service has none. */
+  readonly isDetached?: boolean;
   readonly cwd?: string | undefined;
   /** Another `peer` program to run instead of the built one. It needs a shebang. */
   readonly bin?: string | undefined;
@@ -61,11 +63,16 @@ export class CliRun {
   readonly #death = (): string | null =>
     this.ownEnd && `the peer with the pid ${this.child.pid} has ${this.ownEnd}:\n${this.stderr.slice(-3_000)}`;
 
-  constructor(args: readonly string[], env: Env, { cwd, bin, nodeArgs = [], needsSandbox }: CliOptions = {}) {
+  constructor(
+    args: readonly string[],
+    env: Env,
+    { cwd, bin, nodeArgs = [], needsSandbox, isDetached }: CliOptions = {},
+  ) {
     const [program, first] = bin === undefined ? [process.execPath, [...nodeArgs, cliPath]] : [bin, []];
     this.child = spawn(program, [...first, ...(needsSandbox ? args : allowMissingSandbox(args, env))], {
       env: cleanEnv(env),
       stdio: ['ignore', 'pipe', 'pipe'],
+      detached: isDetached,
       ...(cwd === undefined ? {} : { cwd }),
     });
     this.child.stdout?.on('data', (chunk: Buffer) => {

@@ -5,7 +5,7 @@
  * A restart inherits the arguments and the environment of the first start. So a start by hand sets `PEER_MANUAL_START` to
  * the time of the previous start, and that value stops matching as soon as the peer has run.
  */
-import { stat } from 'node:fs/promises';
+import { open, stat } from 'node:fs/promises';
 import { watchdogOf } from '../../base/process-context.ts';
 import type { Home } from '../../peer/home/home.ts';
 import type { Context } from '../context.ts';
@@ -22,10 +22,17 @@ const readLastStart = ({ lastOptions }: Home): Promise<string> =>
 /** Returns the variable that marks a start by hand in another process. */
 export const manualStartEnv = async (home: Home) => ({ PEER_MANUAL_START: await readLastStart(home) });
 
+/** Unlike a service, `nohup peer start` and `peer start | tee log` have one, although their output goes elsewhere. */
+const hasControllingTerminal = (): Promise<boolean> =>
+  open('/dev/tty').then(
+    (terminal) => terminal.close().then(() => true),
+    () => false,
+  );
+
 /** A PC's very first start never counts as unattended, because it has no earlier behavior to keep. */
-export async function isUnattendedStart({ env, isTerminal }: Context, home: Home): Promise<boolean> {
+export async function isUnattendedStart({ env }: Context, home: Home): Promise<boolean> {
   const lastStart = await readLastStart(home);
-  const isTyped = isTerminal && env.PEER_MANUAL_START === undefined && watchdogOf(env) === null;
+  const isTyped = env.PEER_MANUAL_START === undefined && watchdogOf(env) === null && (await hasControllingTerminal());
   if (isTyped) process.env.PEER_MANUAL_START = lastStart;
   return !isTyped && lastStart !== never && lastStart !== env.PEER_MANUAL_START;
 }

@@ -47,7 +47,7 @@ it('a peer in the background and a service keep their key, and the next start by
   await peer('stop');
   for (const flag of ['--background', '--check'])
     expect(await peer('start', flag)).toMatchObject({ code: 2, stderr: expect.stringMatching(question) });
-  const service = new CliRun(['start', '--log-format', 'json'], env);
+  const service = new CliRun(['start', '--log-format', 'json'], env, { isDetached: true });
   await service.ready();
   await expectKeyAfterRestart();
   await service.end('SIGTERM');
@@ -64,5 +64,8 @@ it.runIf(process.platform === 'linux')(
     await using second = new TerminalRun('start', env, 'echo "exit code $?"');
     await waitFor('the refusal', () => second.output.includes('exit code 2'));
     expect(second.output.replaceAll(/\s+/g, ' ')).toMatch(question);
+    const log = join(folder.path, 'log');
+    await using redirected = new TerminalRun(`start > ${log} 2>&1 < /dev/null`, env, 'echo "exit code $?"');
+    await waitFor('the refusal', () => redirected.output.includes('exit code 2'));
   },
 );
