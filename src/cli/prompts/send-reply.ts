@@ -30,7 +30,7 @@ export async function sendReply(context: Context, client: ControlClient, reply: 
     const copy = unsent.text === '' ? '' : ` A copy of your text is in ${unsent.path}.`;
     context.err(`The request waits for other PCs. Keep a peer running on this PC.${copy}`);
   } else {
-    await unsent.discard();
+    if ((request.answer ?? request.words) !== undefined) await unsent.discard();
     context.err(`${confirmation} To follow the agent, run \`peer logs ${id} --follow\`.`);
   }
   for (const note of response.notes ?? []) context.err(sanitizeLine(`note: ${note}`));

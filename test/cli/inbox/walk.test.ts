@@ -120,6 +120,15 @@ test.each([
   expect((await inbox(['q'])).text).toContain('Your earlier text:\n| Lime.');
 });
 
+test('a retry without a hint keeps the hint that was not sent', async () => {
+  peer.add(1, fails);
+  await peer.serve({ retry: () => ({ type: 'refused', reason: 'the mesh is full' }) });
+  await inbox(['h', 'Use pnpm.', 'q']);
+  await peer.serve();
+  expect((await inbox(['r'])).text).toContain('Retried.');
+  expect(readdirSync(join(peer.world.home, 'unsent'))).toHaveLength(1);
+});
+
 test('a text that cannot be saved is still sent', async () => {
   peer.add(1, asks('Which green?'));
   mkdirSync(peer.world.home, { recursive: true });
