@@ -9,7 +9,7 @@ const containsMarker = new RegExp(`\\b(?:${markers})\\b`, 'i');
 /** Matches a marker that has no object: "do not merge yet" and "blocked by 12", but not "do not merge cells". */
 const toRemark = (words: string): RegExp =>
   new RegExp(
-    `^(?:please )?(?:${words})(?:$| (?:yet|until|till|unless|before|while|without|pending|waiting|needs|by|on|for|now|only|this|it|me|please|pr)\\b)`,
+    `^(?:please )?(?:${words})(?:$| (?:yet|until|till|unless|before|while|without|pending|waiting|needs|by|on|for|now|this|it|me|please|pr)\\b)`,
     'i',
   );
 const [anyRemark, clearRemark, refusalRemark] = [

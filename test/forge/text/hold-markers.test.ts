@@ -51,6 +51,7 @@ test.each([
   'feat(draft): save every minute',
   'Return Result<Draft> from the editor',
   'Call hold() once',
+  'Fix invoices (draft only)',
   'Show the state (open, blocked, done)',
   'Blocked by default, cookies break the login',
   'Fix the list (status: blocked users)',
