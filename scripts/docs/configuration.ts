@@ -50,6 +50,7 @@ export const environmentVariables: Readonly<Record<string, string>> = {
   PEER_MANUAL_START: 'Used internally by the peer. Do not set it.',
   PEER_WATCHDOG: 'Used internally by the peer. Do not set it.',
   NO_COLOR: 'Any value turns colored output off.',
+  'VISUAL, EDITOR': 'The editor that Ctrl-G opens in `peer inbox` and `peer merge`. The default is `vi`.',
 };
 
 const exitCodes: Readonly<Record<keyof typeof ExitCodes, string>> = {

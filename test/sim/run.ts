@@ -282,8 +282,7 @@ class Run {
 
   #dismiss(): void {
     const random = this.#random.fork('dismissals');
-    if (random.chance(this.#traits.people.dismissals))
-      dismissAlone(this.#world, this.#living, random, this.#observers);
+    if (random.chance(this.#traits.people.dismissals)) dismissAlone(this.#world, this.#living, random, this.#observers);
   }
 
   #liveUntil(untilMs: number): void {
