@@ -19,6 +19,7 @@ import type { Wire } from '../week/network.ts';
 import { type Pc, startPc } from '../week/pc.ts';
 import { envOf, useMemoryForIo } from '../week/seams.ts';
 import { plainSettings } from '../week/settings.ts';
+import { readNoLog } from '../week/terminal.ts';
 import { monday, type Tampering } from '../week/world.ts';
 import { Agent } from './agent.ts';
 import { Ledger } from './ledger.ts';
@@ -114,6 +115,7 @@ export class ConversationWorld {
       view,
       sendCommand,
       subscribe,
+      readLog: readNoLog,
     } as Partial<PeerService> as PeerService;
     this.forge = forge;
     this.server = server;

@@ -35,20 +35,25 @@ export async function awaitLastSave(
   const { task } = view;
   const readView = () => service.view().task(task.id) ?? view;
   const isAnnounced = (): boolean => readView().salvaged?.saved.checkpoint.attempt === attempt.number;
+  if (isAnnounced()) return [];
   const deadline = performance.now() + timeoutMs;
   // A worker that has nothing new to save announces nothing, so only its log tells that it has finished.
-  while (!isAnnounced() && (await isLogOpen(service, task.id))) {
+  let log = await readLogState(service, task.id);
+  while (log === 'open' && !isAnnounced()) {
     if (performance.now() >= deadline)
       throw new ControlError('conflict', "the cancelled task's PC is still saving its files: try again in a moment");
     await sleep(pollIntervalMs);
+    log = await readLogState(service, task.id);
   }
-  if (await waitUntil(service, isAnnounced, announcementTimeoutMs)) return [];
+  if (log === 'closed') await waitUntil(service, isAnnounced, announcementTimeoutMs);
+  if (isAnnounced()) return [];
   const start = newestWorkOf(readView()) === null ? 'starts from scratch' : 'continues from the save before the cancel';
   return [`no files were saved after the cancel, so the agent ${start}. ${failedSaveHint(task.id)}.`];
 }
 
-/** Returns false if the worker does not answer. */
-async function isLogOpen(service: PeerService, task: TaskId): Promise<boolean> {
+/** The log is `unavailable` if the worker does not answer. */
+async function readLogState(service: PeerService, task: TaskId): Promise<'open' | 'closed' | 'unavailable'> {
   const chunk = await service.readLog({ task, attempt: null, offset: pastEndOfLog, limitBytes: 1 });
-  return 'end' in chunk && !chunk.end;
+  if (!('end' in chunk)) return 'unavailable';
+  return chunk.end ? 'closed' : 'open';
 }
