@@ -31,6 +31,7 @@ export const suite = {
 export const lint = '! grep -Hn debugger *.c';
 
 interface VerifyOptions {
+  readonly taskId?: string;
   readonly failedSuiteIds?: Set<string>;
   readonly mustPass?: boolean;
   /** Starts a baseline run on these files, and checks the change once that has created `~/rehearsing`. */
@@ -118,7 +119,7 @@ export function useRepository({ hasGit = false } = {}) {
       const undo = ({ path, restoredText }: TestEdit) => [path, restoredText ?? files[path] ?? null];
       const checkEdits = await findCheckEdits(before.tree, change.tree, changedPaths);
       const verdict = await verifyChange({
-        taskId: 'first',
+        taskId: options.taskId ?? 'first',
         checkouts,
         change,
         before,

@@ -301,17 +301,18 @@ describe('the peer remembers', () => {
     });
   });
 
-  test('for a day that a job has used up a whole allowance', async () => {
-    const files = withJob([useSlowSteps()('check', 121, 1)]);
+  test('for a day that a job has used up a whole allowance in two tasks', async () => {
+    const slow = useSlowSteps();
+    const files = withJob([`if mkdir "$HOME/once"; then ${slow('first', 121, 1)}; else ${slow('second', 121, 1)}; fi`]);
     vi.useFakeTimers({ toFake: ['Date'] });
     onTestFinished(() => void vi.useRealTimers());
     const rows: (string | undefined)[] = [];
-    for (const hour of [0, 23, 25]) {
+    for (const hour of [0, 1, 24, 26]) {
       vi.setSystemTime(Date.UTC(2030, 0, 1, hour));
-      rows.push((await verify(files, harmless)).rows[1]);
+      rows.push((await verify(files, harmless, { taskId: `task ${hour}` })).rows[1]);
     }
     const cutOff = expect.stringMatching(/^check.* not-run too-slow$/);
-    expect(rows).toEqual([cutOff, cutOff, 'check passed']);
+    expect(rows).toEqual([cutOff, cutOff, cutOff, 'check passed']);
   });
 
   test('nothing against a job whose cold baseline run has taken too long', async () => {
