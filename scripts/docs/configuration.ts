@@ -180,7 +180,7 @@ ${table(
 The peer keeps its data in \`~/.issue-mesh\`. To use a different folder, set \`PEER_HOME\`. Without bubblewrap, the clones of agents
 are in \`~/issue-mesh-work\`.
 
-${table(['File or folder', 'Content'], stateRows())}
+${table(['File or folder', 'Content'], [...stateRows(), checkpointsRow])}
 
 Before you restore this folder from a backup or delete \`store\`, read
 [Troubleshooting](../guides/troubleshooting.md#the-peer-crashes-or-its-disk-has-a-problem).
@@ -203,6 +203,8 @@ function describeSetting([name, setting]: (typeof settingRows)[number]): readonl
   const title = flag === undefined ? code(name) : `${code(name)}, ${code(flag)}`;
   return [title, setting.type.expected, meaning, reachTexts[setting.reach ?? 'this-pc']];
 }
+
+const checkpointsRow = ['`checkpoints`', 'The saved work of unfinished, failed and cancelled tasks.'];
 
 function stateRows(): readonly (readonly string[])[] {
   const home = locateHome({});

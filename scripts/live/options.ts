@@ -42,7 +42,7 @@ GitHub: use \`gh auth login --scopes workflow\`, or set GITHUB_TOKEN. In the
 Gitea: set GITEA_SERVER_URL and GITEA_TOKEN. For the label peer:merge, also set
   GITEA_BOT_TOKEN to the token of a second account with write access.
 
-docs/guides/live-test.md lists the steps and the token's permissions.`;
+docs/guides/live-test.md lists the token's permissions.`;
 
 /** Ends the script after `--help` or a wrong argument. */
 export function readOptions(env: Environment): LiveOptions {
