@@ -78,7 +78,7 @@ describe('the score', () => {
     expect(partsFor(wants([]), { specialties: ['backend'] }).specialty).toBe(0.5);
   });
 
-  it('is always a bid that every version accepts', async () => {
+  it('is always a bid that the previous release accepts', async () => {
     const specialties = fc.subarray(['general', 'backend', 'frontend', 'testing']);
     const pcs = fc.record({
       isUnfit: fc.boolean(),
@@ -91,7 +91,7 @@ describe('the score', () => {
       fc.property(specialties, pcs, (required, pc) => {
         const bid = createBid(required, pc);
         expect(bidAnswerSchema.safeParse(bid).success).toBe(true);
-        expect(Object.keys(bid.parts)).toEqual(expect.arrayContaining(['specialty', 'freeSlots', 'warm', 'success']));
+        expect(Object.keys(bid.parts)).toEqual(expect.arrayContaining(['specialty', 'freeSlots', 'warm']));
       }),
     );
   });

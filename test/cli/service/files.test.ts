@@ -123,6 +123,8 @@ describe('the environment of the service', () => {
       'PEER_MANUAL_START',
       'PEER_WATCHDOG',
       'NO_COLOR',
+      'VISUAL',
+      'EDITOR',
     ];
     const documented = Object.keys(environmentVariables).flatMap((names) => names.split(', '));
     const saved = parseVariableNames(
