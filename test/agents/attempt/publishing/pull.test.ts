@@ -119,6 +119,7 @@ describe('more work on a pull request', () => {
       mayDraft: true,
       isPushed: false,
       isInherited: false,
+      isAcceptable: false,
     };
     expect([pc.forge.holds, pc.forge.ready]).toEqual(reason === null ? [[], [12]] : [[hold], []]);
     expect(pc.forge.sections).toMatchObject([{ commit, verdict }]);
@@ -260,17 +261,17 @@ describe('more work on a pull request', () => {
     const base = pc.personPushes({ 'other.txt': 'others\n' });
     person(`${pc.folder}/checkout`, 'reset', '--quiet', '--hard', tip);
     const task = pullTask({ why: 'reviews' });
-    const commits = 'echo b > b.txt; git add -A; git commit -qm b; git merge -q --no-edit origin/main; echo c > c.txt';
+    const commits = 'echo b > b.txt; git add -A; git commit -qm b; git merge -q --no-edit origin/main; echo c >> b.txt';
     const first = pc.start(commits, jobFor(task));
     await first.reports.wait('ready');
     const theirs = pc.personPushes({ 'theirs.txt': 'by a person\n' }, branch);
     first.agents.publish(first.job.run, 'push', validMs);
     await first.reports.wait('failed');
     const saved = savedWork(task, first.reports.lastCheckpoint);
-    await pushed(pc.start('test -f b.txt && test -f c.txt', { ...jobFor(task, 2), saved }));
+    await pushed(pc.start('grep -q c b.txt', { ...jobFor(task, 2), saved }));
     const [agentCommit = '', merged] = parentsOf(`${branch}^`);
     expect([...parentsOf(agentCommit), merged]).toEqual([theirs, base]);
-    expect(filesAt(branch)).toEqual(['a.txt', 'b.txt', 'c.txt', 'other.txt', 'theirs.txt', 'work.txt']);
+    expect(filesAt(branch)).toEqual(['a.txt', 'b.txt', 'other.txt', 'theirs.txt', 'work.txt']);
   });
 
   test('is not done again by another task for the same event', async () => {
