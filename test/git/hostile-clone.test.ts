@@ -52,7 +52,7 @@ describe('a hostile clone runs nothing in the peer’s name', () => {
     const workspace = await at.open();
     mkdirSync(join(workspace.cwd, '.git/hooks'), { recursive: true });
     // The agent commits before it sets the trap, so that its own git does not trigger it.
-    agent(workspace, 'echo b > b.txt; git add b.txt; git commit -qm "Add b"; echo c > c.txt');
+    agent(workspace, 'echo b | tee b.txt > c.txt; git add .; git commit -qm "Add b"; echo c > c.txt');
     agent(workspace, plant());
     rmSync(ran(), { force: true });
     const commit = await committed(workspace);

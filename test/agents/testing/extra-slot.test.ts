@@ -3,17 +3,13 @@
 
 import { describe, expect, test, vi } from 'vitest';
 import { allowsExtraSlot, doubtFailureInExtraSlot } from '../../../src/agents/testing/extra-slot.ts';
+import * as devices from '../../../src/base/systems/devices.ts';
 import { createVerdict } from '../../../src/project/judge/verdict.ts';
 import { defaultSetup } from '../../../src/project/settings.ts';
 import { pullKey } from '../../../src/protocol/values/task-key.ts';
 import { noSandboxFactory } from '../../../src/sandbox/sandbox.ts';
 import { usePc } from '../pc.ts';
 import { jobFor, person } from '../support.ts';
-
-vi.mock('../../../src/base/systems/devices.ts', async (importOriginal) => ({
-  ...(await importOriginal<object>()),
-  findUsableNodes: (kinds: readonly string[]) => kinds.map((kind) => ({ kind })),
-}));
 
 describe('an attempt in the extra slot', () => {
   const pc = usePc();
@@ -60,6 +56,11 @@ test('a failure on both commits is doubted only if the checks share their ports 
 });
 
 test("a GPU and the user's own setup command rule the extra slot out", () => {
+  using _nodes = vi
+    .spyOn(devices, 'findUsableNodes')
+    .mockImplementation((kinds) =>
+      kinds.map((kind) => ({ kind }) as ReturnType<typeof devices.findUsableNodes>[number]),
+    );
   const names = [{ type: 'github', owner: 'acme', name: 'widgets' }] as const;
   const plain = { sandboxes: noSandboxFactory, setup: defaultSetup };
   const withSetup = (repository: string) => ({
