@@ -42,8 +42,8 @@ describe('the agent’s history is published', () => {
     ['a merge between commits', `${change('b')} ${merge} ${change('c')}`, ['Change c: c', merged, 'Change b: b']],
     [
       'uncommitted changes in its last commit',
-      `${change('b')} ${change('c')} echo d > d`,
-      ['Change c: c d', 'Change b: b'],
+      `${change('b')} ${change('c')} echo d >> b`,
+      ['Change c: b c', 'Change b: b'],
     ],
     ['uncommitted changes after a merge', `${merge} echo b > b`, ['Add a file: b', merged]],
     ['a newer base', `git reset -q --hard origin/newer; ${change('b')} ${change('c')}`, ['Change c: c', 'Change b: b']],

@@ -37,11 +37,11 @@ describe('a snapshot', () => {
   test('has the messages of the agent’s commits below the task’s title if they contain more than the result', async () => {
     const workspace = await at.open();
     const commits = 'git add .; git commit -qm "Add b" -m "Because."; git rm -q log; git commit -qm "Remove the log"';
-    agent(workspace, `echo b > b.txt; echo > log; ${commits}; echo c > c.txt`);
+    agent(workspace, `echo b > b.txt; echo > log; ${commits}; echo c >> b.txt`);
     const commit = await committed(workspace);
     expect(messageOf(workspace, commit)).toBe('Add a file\n\nAdd b\n\nBecause.\n\nRemove the log');
     expect(show(workspace, 'rev-parse', `${commit}^`)).toBe(workspace.base.commit);
-    expect(show(workspace, 'show', `${commit}:b.txt`, `${commit}:c.txt`)).toBe('b\nc');
+    expect(show(workspace, 'show', `${commit}:b.txt`)).toBe('b\nc');
   });
 
   test('has the message of the agent’s only commit, without its trailers and without commands to GitHub', async () => {

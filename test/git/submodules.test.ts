@@ -134,7 +134,7 @@ describe('a submodule on the repository’s own server', () => {
     addSubmodule(main, 'lib', '../../lib/origin.git', lib);
     const newer = personPushes(join(folder.path, 'lib'), { 'lib.txt': '2\n' });
     const workspace = await open(remote(main));
-    runAgent(workspace.clone, 'git -C lib checkout -q origin/main; git commit -qam "Update lib"; echo x > x');
+    runAgent(workspace.clone, 'git -C lib checkout -q origin/main; git commit -qam "Update lib"; echo x >> a.txt');
     const commit = await committed(workspace);
     expect(show(workspace, 'rev-parse', `${commit}:lib`)).toBe(newer);
     runAgent(workspace.clone, 'git -C lib -c user.name=x -c user.email=x commit -q --allow-empty -m own');

@@ -72,8 +72,9 @@ async function excludeStrays(
   const hasCommits = work.history.agentCommits.length > 0;
   if (hasCommits && request.canAskAgent) return excludeUncommitted(request, work, agentPaths);
   const guessed = await excludeAccidents(request, work, agentPaths);
-  // The commits of an earlier attempt may be the peer's, and a program that never commits would lose its new files.
-  if (!hasCommits || work.head.commit === request.start) return guessed;
+  // A program that never commits would lose its new files, so neither a merge counts, nor the peer's commit of an earlier attempt.
+  const hasOwnCommit = work.history.agentCommits.some(({ parents }) => parents.length < 2);
+  if (!hasOwnCommit || work.head.commit === request.start) return guessed;
   const rest = await excludeUncommitted(request, guessed.work, agentPaths);
   return { work: rest.work, excludedPaths: [...new Set([...guessed.excludedPaths, ...rest.excludedPaths])] };
 }
