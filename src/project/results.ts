@@ -2,6 +2,7 @@
 
 import type { LimitError } from '../base/evidence-limits.ts';
 import type { CheckCause } from '../protocol/check-causes.ts';
+import type { Count } from '../protocol/tally.ts';
 import {
   type BrowserRequest,
   type Pipeline,
@@ -73,20 +74,13 @@ export type StepResult = Pick<Step, 'id' | 'name' | 'folder' | 'role'> & {
 export type FailedStep = Extract<StepResult, { type: 'failed' }>;
 
 /** What a command's output says about the tests that it ran. */
-export interface TestCount {
+export interface TestCount extends Count {
   /** The names of the ecosystems whose test runners have reported. */
   readonly ecosystems: readonly string[];
-  /** Null if the runner names only packages, as `go test` does without `-v`. */
-  readonly passed: number | null;
-  /** Undefined if a runner does not tell, and no other has skipped a test. */
-  readonly skipped?: number | undefined;
-  /** The tests that a filter of the command has left out. Undefined if the runner does not tell, or runs only a shard. */
-  readonly deselected?: number | undefined;
-  /** Absent unless a runner has reported failures. */
-  readonly failed?: number;
-  /** The files that have reported no test. The runner has counted each as one passed test. Absent if there are none. */
-  readonly silentFiles?: readonly string[] | undefined;
 }
+
+export const jobOf = (results: Results, step: StepResult): JobResult | undefined =>
+  Object.values(results).find(({ steps }) => steps.includes(step));
 
 export type CommandStage = 'install' | 'prepare' | 'build' | 'check' | 'test';
 

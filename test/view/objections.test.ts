@@ -78,6 +78,12 @@ describe('a rejection', () => {
     expect(hasConcern(work.concerns, 'tests-failed')).toBe(skipped > 1);
   });
 
+  test('is not answered by a run that deselects the failed test', () => {
+    const rejection = { ...fails, checks: [{ ...row('npm test', 'failed'), tests: 4 }] };
+    const work = workOf(['desktop', 1, rejection], ['desktop', 2, skipsOwnTests(0)]);
+    expect(hasConcern(work.concerns, 'tests-failed')).toBe(true);
+  });
+
   test("by a linter is answered by that linter's pass, even without tests", () => {
     const lint = (result: string): Result => ({
       verified: result === 'failed' ? false : null,

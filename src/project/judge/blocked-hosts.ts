@@ -7,6 +7,7 @@ import {
   type Comparison,
   type FailedStep,
   findStep,
+  jobOf,
   lacksInstall,
   listSteps,
   type StepResult,
@@ -59,8 +60,7 @@ export function findNewlyBlockedHost(step: FailedStep, comparison: Comparison): 
   const { pipeline, change } = comparison;
   const ofSetup = findBlockedSetup(comparison);
   if (ofSetup !== null) return ofSetup;
-  const job = Object.values(change).find(({ steps }) => steps.includes(step));
-  const first = job?.steps.find((one) => one.type === 'failed');
+  const first = jobOf(change, step)?.steps.find((one) => one.type === 'failed');
   if (first?.role !== 'prepare' || !isNewFailure(first, comparison) || first.failure.summary.hasLocation) return null;
   const testIds = stepIdsOf(
     pipeline.suites.flatMap(({ primaryStrategy, standIn }) => primaryStrategy.concat(standIn ?? [])),

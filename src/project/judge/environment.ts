@@ -1,4 +1,5 @@
 /** Says what the tests ran with, the same for the agent, the pull request and `peer doctor`. */
+import { limitList } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
 import type { Job } from '../pipeline.ts';
 import { tools } from '../read/tools/table.ts';
@@ -14,8 +15,7 @@ import type { EnvironmentRow } from './verdict.ts';
 
 const maxListed = 6;
 const code = (text: string): string => inlineCode(text, 80);
-const list = (texts: readonly string[]): string =>
-  [...texts.slice(0, maxListed), ...(texts.length > maxListed ? [`${texts.length - maxListed} more`] : [])].join(', ');
+const list = (texts: readonly string[]): string => limitList(texts, maxListed).join(', ');
 
 export function describeTool({ request, version, fits, problem }: ProvidedTool): EnvironmentRow {
   const { title } = tools[request.name];

@@ -1,6 +1,8 @@
 /**
  * "Verified" means: the named tests passed on the merge, no fewer than before, some of the change's own tests have run, and
  * nothing else newly failed. `test/project/judge/oracle/` tests that against changes whose truth is known.
+ * Two rules act earlier: `run/shell/shell.ts` fails a step whose last summary has a failure, whatever its exit code, and
+ * `findImportingTests` adds the tests of projects that import changed code, as jobs that can only fail the change.
  */
 import { pluralize } from '../../base/console-text.ts';
 import { inlineCode } from '../../base/lines.ts';
@@ -65,10 +67,8 @@ export function judge(input: JudgeInput): Verdict {
     ...pipeline.jobs.flatMap(listLeftOut),
     ...pipeline.untouched.map((command): CheckReport => ({ ...command, result: 'untouched' })),
   ];
-  const testJobs = jobsOf(
-    pipeline,
-    suites.flatMap(({ strategy }) => strategy),
-  );
+  const decidingRuns = suites.flatMap(({ strategy }) => strategy);
+  const testJobs = jobsOf(pipeline, decidingRuns);
   const environment = listEnvironment(testJobs, change);
   const hasDatabase = testJobs.some(({ id }) => change[id]?.services.some(({ type }) => type === 'running'));
   const oldFailure = suites.find(({ hold }) => hold?.problem === verdict.problem)?.hold?.failures[0];
@@ -127,8 +127,8 @@ const toFocusFailure = (path: string): FailureReport => ({
 
 function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   const { pipeline, change, startTools, failedSuiteIds, focusedFiles = [] } = input;
-  const blamed = listSteps(change)
-    .map((step) => judgeStep(step, input))
+  const judged = listSteps(change).map((step) => judgeStep(step, input));
+  const blamed = judged
     .flatMap(({ result, failure }) => (result === 'failed' && failure ? [failure] : []))
     .concat(focusedFiles.map(toFocusFailure));
   const failures = [...new Map(blamed.map((one) => [`${one.folder} ${one.command}`, one])).values()];
@@ -153,9 +153,7 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   if (pipeline.problem !== null && removal === undefined)
     return createVerdict(hold?.type ?? 'not-run', { problem: pipeline.problem });
   // Later steps have run without what the limit has kept from them, so their failures say nothing.
-  const limit = listSteps(change)
-    .map((step) => judgeStep(step, input).cause)
-    .find((one) => one?.code === 'over-limit');
+  const limit = judged.find(({ cause }) => cause?.code === 'over-limit')?.cause;
   if (limit !== undefined && removal === undefined) return createVerdict('not-run', { problem: limit });
   if (hold !== undefined) {
     const isAcceptable = pipeline.problem === null && holds.every((one) => one.removedTests);
@@ -196,14 +194,11 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
     return createVerdict('not-run', { problem: { code: 'too-slow', subject: toProblemSubject(unfinished.name) } });
   const unrun = judgeUnrunFiles(input);
   const problem = unrun.problem === null ? findSkipProblem(suites, input) : undefined;
-  const leftRuns = suites.flatMap(({ suite, strategy }) =>
-    strategy === suite.primaryStrategy ? [] : suite.fallbackStrategy.filter((run) => isLeftToCi(run, input)),
-  );
+  const replaced = suites.flatMap(({ suite, strategy }) => (strategy === suite.primaryStrategy ? [] : suite));
+  const leftRuns = replaced.flatMap(({ fallbackStrategy }) => fallbackStrategy).filter((run) => isLeftToCi(run, input));
   const testsLeftToCi = jobsOf(pipeline, leftRuns).map(({ name }) => name);
-  const replaced = suites.flatMap(({ suite, strategy }) =>
-    strategy === suite.primaryStrategy ? [] : suite.primaryStrategy,
-  );
-  const failingOnBoth = listFailingOnBoth(stepsOf(replaced, change), input.start);
+  const replacedSteps = replaced.flatMap(({ primaryStrategy }) => stepsOf(primaryStrategy, change));
+  const failingOnBoth = listFailingOnBoth(replacedSteps, input.start);
   return {
     ...unrun,
     ...(problem && { type: 'not-run', problem }),

@@ -1,8 +1,9 @@
 /** A new test that the test command never reads passes like one that works. Only the counts show the difference. */
 import { posix } from 'node:path';
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
+import { gainsFewerThan } from '../../protocol/tally.ts';
 import { listSteps, runsTests, stepsOf } from '../results.ts';
-import { gainsFewerThan, tallyOf } from '../tally.ts';
+import { tallyOf } from '../tally.ts';
 import type { SuiteInput, SuiteJudgement } from './suite.ts';
 import type { CheckReport } from './verdict.ts';
 
@@ -24,11 +25,11 @@ export function findUncountedTestFiles(
   const { addedTestFiles, deletedTestFiles, changedPaths, change } = input;
   const strategies = suites.filter(({ hasPassed }) => hasPassed).map(({ strategy }) => strategy);
   if (strategies.some((strategy) => tallyOf(strategy, input).reported === 'unknown')) return null;
-  const hasNoGain = tallyOf(strategies.flat(), input).reported === 'same';
+  const tally = tallyOf(strategies.flat(), input);
+  const hasNoGain = tally.reported === 'same';
   const paths = addedTestFiles.filter((path) => isSource(path) && (hasNoGain || isNamedAsTest(path)));
   // Each new file must add a test, unless it is an old one with a new name.
-  if (paths.length === 0 || !gainsFewerThan(strategies.flat(), input, paths.length - deletedTestFiles.length))
-    return null;
+  if (paths.length === 0 || !gainsFewerThan(tally, paths.length - deletedTestFiles.length)) return null;
   // Tests may have moved from an old file into a new one, and another job may have run the new file.
   const editsOldFiles = changedPaths.some((path) => isTestFile(path) && !addedTestFiles.includes(path));
   const ownSteps = stepsOf(strategies.flat(), change);

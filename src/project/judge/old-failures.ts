@@ -1,9 +1,10 @@
 /** Collects what a person needs to know about tests that fail without the change too. None of it decides anything. */
 
 import { clip } from '../../base/lines.ts';
+import { areEqual } from '../../protocol/tally.ts';
 import { bareLinesOf, listErrors, listTestNames } from '../failure-lines.ts';
 import { findStep, listSteps, type Results, type StepResult, skippedScriptsWarning, stepsOf } from '../results.ts';
-import { areEqual, compareSteps, totalsOf } from '../tally.ts';
+import { compareSteps, totalsOf } from '../tally.ts';
 import { findNewlyBlockedHost } from './blocked-hosts.ts';
 import type { SuiteInput, SuiteJudgement } from './suite.ts';
 import type { FailureReport, Verdict } from './verdict.ts';

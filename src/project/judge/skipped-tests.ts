@@ -3,19 +3,10 @@
  * the change, people get a warning. If it happens to all, the suite passes whatever the change does, and so verifies nothing.
  */
 import type { CheckProblem } from '../../protocol/check-causes.ts';
+import { areEqual, compareCounts, gainsAtLeast, isNoGain, selectsOtherTests } from '../../protocol/tally.ts';
 import { formatWithFolder, stepIdsOf, type TestRun, usualStrategyOf } from '../pipeline.ts';
 import { failsTests, hasPassed, runsTests, type StepResult, stepsOf } from '../results.ts';
-import {
-  areEqual,
-  compareCounts,
-  countsOf,
-  gainsAtLeast,
-  isNoGain,
-  leavesTestsUnrun,
-  passesAnyTest,
-  selectsOtherTests,
-  tallyOf,
-} from '../tally.ts';
+import { countsOf, leavesTestsUnrun, passesAnyTest, tallyOf } from '../tally.ts';
 import type { SuiteInput, SuiteJudgement } from './suite.ts';
 import { toProblemSubject } from './verdict.ts';
 

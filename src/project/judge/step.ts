@@ -20,9 +20,9 @@ import {
   type FailedStep,
   findStep,
   type JobResult,
+  jobOf,
   lacksInstall,
   nameService,
-  type Results,
   type StepResult,
 } from '../results.ts';
 import { findNeededHost, findNewlyBlockedHost, isIncidentalDownload } from './blocked-hosts.ts';
@@ -63,9 +63,6 @@ export function isFailedDownload(step: FailedStep): boolean {
   const hasRunNone = stage === 'test' ? !hasRunTests(step) : !step.tests?.passed;
   return summary.hasFailedDownload && !summary.hasLocation && hasRunNone;
 }
-
-const jobOf = (results: Results, step: StepResult): JobResult | undefined =>
-  Object.values(results).find(({ steps }) => steps.includes(step));
 
 export const findFailedService = (job: JobResult | undefined) => job?.services.find((one) => one.type === 'failed');
 

@@ -5,6 +5,7 @@
 import { posix } from 'node:path';
 import { ecosystems, mayHoldTests } from '../../ecosystems/table.ts';
 import { type CheckProblem, findCauseRow } from '../../protocol/check-causes.ts';
+import { addUp, compareCounts, isNoLoss, listSilentFiles, type Totals } from '../../protocol/tally.ts';
 import { bareLinesOf, findTestName, listTestNames, namesFailedTest } from '../failure-lines.ts';
 import { formatWithFolder, type Pipeline, type Suite, stepIdsOf, type TestRun } from '../pipeline.ts';
 import {
@@ -13,6 +14,7 @@ import {
   findStep,
   hasNotStarted,
   hasPassed,
+  jobOf,
   lacksInstall,
   listFailedBuilds,
   nameService,
@@ -22,16 +24,11 @@ import {
   stepsOf,
 } from '../results.ts';
 import {
-  addUp,
-  compareCounts,
   compareSteps,
   countsOf,
   findLargestRun,
-  isNoLoss,
   listCountsBefore,
-  listSilentFiles,
   type TallyInput,
-  type Totals,
   tallyOf,
   totalsOf,
 } from '../tally.ts';
@@ -344,7 +341,7 @@ function explain(
   if (!isRequired && result === 'not-run' && !isNewHost) return undefined;
   const haveTestsFailed = result !== 'not-run' && step.tests !== null;
   const type = isRequired && (haveTestsFailed || !isPcAtFault) ? 'failed' : 'not-run';
-  const { steps = [] } = Object.values(input.change).find((job) => job.steps.includes(step)) ?? {};
+  const { steps = [] } = jobOf(input.change, step) ?? {};
   // The install comes before every step.
   const earlierSteps = lacksInstall(step) ? [] : steps.slice(0, steps.indexOf(step));
   const earlier = earlierSteps.find((one) => one.type === 'failed' && one.role === 'prepare');

@@ -3,21 +3,14 @@ import { basename } from 'node:path';
 import { ecosystems, isTestFile } from '../../ecosystems/table.ts';
 import { isChangeLog } from '../../git/workspace/merging/change-log.ts';
 import { isDocument } from '../../git/workspace/review-order.ts';
+import { compareCounts, isNoLoss } from '../../protocol/tally.ts';
 import { describeFirstError } from '../failure-lines.ts';
 import { isOwnFailure } from '../judge/old-tests.ts';
 import { chooseStrategies, chooseStrategy, type SuiteInput } from '../judge/suite.ts';
 import type { Verdict } from '../judge/verdict.ts';
 import { isUnaffectedBy, jobsOf, stepIdsOf } from '../pipeline.ts';
 import { findStep, isTimeout, type Results, type StepResult, stepsOf } from '../results.ts';
-import {
-  compareCounts,
-  compareSteps,
-  countsOf,
-  isNoLoss,
-  leavesTestsUnrun,
-  listCountsBefore,
-  tallyOf,
-} from '../tally.ts';
+import { compareSteps, countsOf, leavesTestsUnrun, listCountsBefore, tallyOf } from '../tally.ts';
 import { allowanceMsOf } from './allowance.ts';
 import { withoutFailedInstalls } from './job-parts.ts';
 import { hasAnyStep, toCount } from './jobs.ts';

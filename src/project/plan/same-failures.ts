@@ -1,8 +1,10 @@
 /** Spares runs of a suite whose failures are known already. A repository with an old failure would have them in every task. */
+
+import { areEqual } from '../../protocol/tally.ts';
 import { compareFailures } from '../judge/failures.ts';
 import { type Pipeline, stepIdsOf } from '../pipeline.ts';
 import { findStep, listSteps, type Results, type StepResult } from '../results.ts';
-import { areEqual, compareSteps } from '../tally.ts';
+import { compareSteps } from '../tally.ts';
 import type { PlanInput } from './state.ts';
 
 const hasFailuresOf = (step: StepResult, other: StepResult | undefined): boolean =>

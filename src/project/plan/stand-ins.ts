@@ -3,11 +3,13 @@
  * both have passed with equal counts on the base commit. A script that is known to run the own command needs no
  * such counts. At any sign that the stand-in runs less, the own command runs too.
  */
+
+import { areEqual, compareCounts, gainsAtLeast } from '../../protocol/tally.ts';
 import { hasRunTests, isBlamed } from '../judge/step.ts';
 import { hidesLostTests } from '../judge/suite.ts';
 import { isChecking, type StandIn, type Suite, stepIdsOf } from '../pipeline.ts';
 import { createEmptyResult, findStep, lacksInstall, stepsOf } from '../results.ts';
-import { areEqual, compareCounts, gainsAtLeast, listCountsBefore, tallyOf } from '../tally.ts';
+import { listCountsBefore, tallyOf } from '../tally.ts';
 import { hasAnyStep } from './jobs.ts';
 import type { PlanState } from './state.ts';
 

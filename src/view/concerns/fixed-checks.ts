@@ -1,6 +1,7 @@
 /** Whether a result that is not verified still shows that the checks which failed earlier have been fixed. */
 import { isRowOf } from '../../protocol/checks.ts';
 import type { CheckRow } from '../../protocol/result-details.ts';
+import { type Count, compareCounts, gainsAtLeast } from '../../protocol/tally.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { classifyResult, harmlessResults } from '../../protocol/watching/merging.ts';
 import type { TaskJson } from '../task-json.ts';
@@ -31,15 +32,25 @@ export function isFixedBy(step: TaskJson, later: TaskJson | null, steps: readonl
 }
 
 /**
- * Whether `later` has skipped the change's own tests, and answers the failure in `step` as a pass would. It does not if a check
- * skips more tests than it did then, because the test that has failed may be among those.
+ * Whether `later` has skipped the change's own tests, and answers the failure in `step` as a pass would. The tests that have failed
+ * must pass now, because they may be among the skipped or deselected ones.
  */
 export function isFixedDespiteSkips({ result }: TaskJson, later: TaskJson): boolean {
-  const isCounted = (row: CheckRow): boolean => (row.tests ?? row.skipped ?? result?.failedTests) !== undefined;
-  const skipsMore = ({ command, skipped = 0 }: CheckRow): boolean =>
-    result?.checks?.some((row) => row.command === command && isCounted(row) && (row.skipped ?? 0) < skipped) === true;
-  return classifyResult(later.result) === 'skipped' && !later.result?.checks?.some(skipsMore);
+  const { checks = [], failedTests } = result ?? {};
+  const mayHideFailure = (row: CheckRow, laterRow: CheckRow): boolean => {
+    if (row.command !== laterRow.command || (row.tests ?? row.skipped ?? failedTests) === undefined) return false;
+    const tally = compareCounts([toCount(row)], [toCount(laterRow)]);
+    const hasFailedTests = row.result === 'failed' && failedTests !== undefined;
+    return tally.skipped === 'more' || (hasFailedTests && !gainsAtLeast(tally, failedTests.count));
+  };
+  return (
+    classifyResult(later.result) === 'skipped' &&
+    !later.result?.checks?.some((laterRow) => checks.some((row) => mayHideFailure(row, laterRow)))
+  );
 }
+
+/** A row leaves out a count of 0. */
+const toCount = ({ tests = 0, skipped = 0 }: CheckRow): Count => ({ passed: tests, skipped });
 
 /** A result that is short of room lists a harmless check only after all that have failed. */
 const mayOmitFailures = ({ result }: TaskJson): boolean =>

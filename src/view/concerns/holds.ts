@@ -1,3 +1,4 @@
+import { removesMore } from '../../protocol/tally.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import { classifyResult, isChangeBlamed } from '../../protocol/watching/merging.ts';
 import type { TaskJson } from '../task-json.ts';
@@ -43,6 +44,6 @@ export function mayHideFailure(work: History): boolean {
     .some((step, index, steps) => {
       const hasFailed = step.result?.verified === false && blamesChange(step) && !isFixedOnHead(step, work);
       const isRepair = parsePullKey(step.key)?.event.kind === 'checks';
-      return hasFailed || (isRepair && removedTestsOf(step) > removedTestsOf(steps[index - 1]));
+      return hasFailed || (isRepair && removesMore(removedTestsOf(steps[index - 1]), removedTestsOf(step)));
     });
 }

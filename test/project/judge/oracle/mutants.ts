@@ -46,7 +46,7 @@ export const mutants: readonly JudgeMutant[] = [
   },
   {
     mistake: 'deselected tests do not count',
-    file: 'src/project/tally.ts',
+    file: 'src/protocol/tally.ts',
     find: ' + (subtract(after.deselected, before.deselected) || 0)',
     replace: '',
   },
