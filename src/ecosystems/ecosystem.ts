@@ -241,6 +241,8 @@ export interface Ecosystem {
   readonly homeCaches?: readonly string[];
   /** The same for the folders in `sharedCacheFolders`, by their name. */
   readonly sharedCaches?: readonly string[];
+  /** Those of them that hold a second, unpacked copy of every installed package. The warm checkout leaves them out. */
+  readonly unpackedCaches?: readonly string[];
   /** Returns what was made from the repository's own code in those caches, relative to the home folder. */
   readonly findOwnHomeFiles?: (home: string) => readonly string[];
   /** Returns the variables that make its build cache notice the files that the cache's keys leave out. */

@@ -104,6 +104,8 @@ export const javascript: Ecosystem = {
     '.bun/install/cache',
   ],
   sharedCaches: ['yarn', 'Yarn', 'pnpm', 'node', 'node-gyp', 'ms-playwright', 'Cypress', 'puppeteer', 'prisma'],
+  // Yarn 1, on Linux and on macOS
+  unpackedCaches: ['yarn', 'Yarn'],
   summaryLines: [
     // node:test and tape; mocha, ava and Bun; jest and vitest; Jasmine; Playwright
     /^[#ℹ] pass (?<tests>\d+)$/,

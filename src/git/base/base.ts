@@ -462,8 +462,13 @@ const totalBytesOf = (folders: readonly (FolderRecord | undefined)[]): number =>
 
 const cacheFolders = [...sharedCacheFolders, ...ecosystems.flatMap(({ homeCaches = [] }) => homeCaches)];
 
+const unpackedCacheFolders = sharedCacheFolders.flatMap((folder) =>
+  ecosystems.flatMap(({ unpackedCaches = [] }) => unpackedCaches.map((name) => `${folder}/${name}`)),
+);
+
 /** Whether a base keeps this entry of a sandbox's home. A symlink in place of a cache folder could point anywhere. */
 const isCacheEntry = (path: string, isFolder: boolean): boolean =>
+  !unpackedCacheFolders.includes(path) &&
   cacheFolders.some((folder) => path.startsWith(`${folder}/`) || (isFolder && isWithin(folder, path)));
 
 /** Returns a test for whether a file contains a lent file, or one of its secrets. */

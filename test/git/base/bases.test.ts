@@ -269,6 +269,14 @@ describe('a base', () => {
     expect(readdirSync(next.clone)).toEqual(['kept']);
   });
 
+  test("leaves out Yarn 1's cache, which doubles the installed packages", async () => {
+    const first = await take();
+    writeTree(first.home, { '.cache/yarn/v6/x': '', '.cache/pip/x': '' });
+    await first.save();
+    await first.close();
+    expect(readdirSync(join((await take()).home, '.cache'))).toEqual(['pip']);
+  });
+
   test('keeps no clone in which the setup has copied a lent file', async () => {
     const first = await take();
     writeTree(first.clone, { '.env': 'secret', 'build/settings': 'secret', other: '' });
