@@ -38,7 +38,7 @@ import { agentsText, unavailableText } from '../view/text/peer-text.ts';
 import { checkOtherPcs } from './config/doctor-rows.ts';
 import type { Context } from './context.ts';
 import { fetchPeerLogin } from './forge/peer-queries.ts';
-import { checkForgePermissions } from './forge/permissions.ts';
+import { adviseOnLogin, checkForgePermissions } from './forge/permissions.ts';
 import { ServiceFiles } from './service/start-script.ts';
 
 type CheckFunction<Args extends readonly unknown[]> = (...args: Args) => Promise<Finding | readonly Finding[]>;
@@ -102,7 +102,7 @@ export async function runDoctorChecks(
     runIfStateFolderUsable('disk', checkDiskSpace),
     runIfStateFolderUsable('kept work', checkUnsavedWork),
     runIfStateFolderUsable('clones', (checkedHome) => checkUndeletableFiles(checkedHome, client)),
-    runCheck(forgeAddress(env).name, () => checkForgeLogin(env, client)),
+    runCheck(forgeAddress(env).name, () => checkForgeLogin(cwd, env, client)),
     runCheck(`${forgeAddress(env).name} rights`, () => checkForgePermissions(cwd, env, client)),
     runCheck('network', async () =>
       (await isBehindWslNat(env)) ? warningFinding(wslNatWarning) : checkNetworkInterfaces(),
@@ -117,7 +117,7 @@ export async function runDoctorChecks(
 
 /** Returns the doctor's last line, or null. A missing agent or token is only a warning, and would look like a pass. */
 export async function describeWhatIsMissing(
-  env: Environment,
+  { env, cwd }: Pick<Context, 'env' | 'cwd'>,
   client: ControlClient,
   checks: readonly Check[],
 ): Promise<string | null> {
@@ -126,7 +126,8 @@ export async function describeWhatIsMissing(
   const hasPassed = (name: string): boolean => checks.some((check) => check.name === name && check.state === 'good');
   const runningPeer = (await client.isPeerRunning()) ? (await client.peers()).peers.find(({ self }) => self) : null;
   const hasAgent = runningPeer ? runningPeer.executor !== null : hasPassed('executor');
-  const { name, loginAdvice } = forgeAddress(env);
+  const { name } = forgeAddress(env);
+  const loginAdvice = await adviseOnLogin(cwd, env);
   const restartHint = runningPeer ? ' Then run `peer stop` and `peer start`.' : '';
   if (!hasAgent) {
     const credentialsHint = hasPassed(name)
@@ -326,14 +327,16 @@ async function checkUnsavedWork({ workspaces }: Home): Promise<Finding> {
  * Reports the running peer's GitHub login, or the login in this terminal's environment if no peer responds. Also warns
  * if GitHub rejects the terminal's login, because the next `peer start` here would use it.
  */
-async function checkForgeLogin(env: Environment, client: ControlClient): Promise<readonly Finding[]> {
+async function checkForgeLogin(cwd: string, env: Environment, client: ControlClient): Promise<readonly Finding[]> {
+  const loginAdvice = await adviseOnLogin(cwd, env);
   const peerLogin = await fetchPeerLogin(client);
-  if (peerLogin === null) return [loginFinding(env, await readLogin(env), '', ''), ...(await checkForgeClock(env))];
+  if (peerLogin === null)
+    return [loginFinding(loginAdvice, await readLogin(env), '', ''), ...(await checkForgeClock(env))];
   const advice =
     peerLogin.type === 'refused' && peerLogin.isTransient
       ? '. The peer tries again by itself, and needs a restart only if you change a variable'
       : ', then run `peer stop` and `peer start`';
-  const peerFinding = loginFinding(env, peerLogin, 'the running peer: ', advice);
+  const peerFinding = loginFinding(loginAdvice, peerLogin, 'the running peer: ', advice);
   // Skip the second check if the login comes from the `gh` CLI: that login is the same in every shell.
   const shellLogin = forgeAddress(env).isLoginShared ? null : await readLogin(env);
   return shellLogin?.type === 'refused'
@@ -351,12 +354,10 @@ async function checkForgeClock(env: Environment): Promise<readonly Finding[]> {
 const toProblemFinding = (type: string, text: string): Finding =>
   (harmlessProblems.includes(type) ? warningFinding : badFinding)(sanitizeLine(text));
 
-function loginFinding(env: Environment, login: RouteReply<'forgeLogin'>, prefix: string, suffix: string): Finding {
+function loginFinding(loginAdvice: string, login: RouteReply<'forgeLogin'>, prefix: string, suffix: string): Finding {
   switch (login.type) {
     case 'none':
-      return warningFinding(
-        `${prefix}no credentials, so this PC cannot open pull requests: ${forgeAddress(env).loginAdvice}${suffix}`,
-      );
+      return warningFinding(`${prefix}no credentials, so this PC cannot open pull requests: ${loginAdvice}${suffix}`);
     case 'valid':
       return goodFinding(`${prefix}logged in as ${login.login}`);
     case 'refused':

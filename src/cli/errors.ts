@@ -4,6 +4,7 @@ import { sanitizeLine } from '../base/console-text.ts';
 import { CliError, type ExitCode, ExitCodes, messageOf } from '../base/exit.ts';
 import { unwrapSuppressedError } from '../base/files/dispose-stack.ts';
 import { clip } from '../base/lines.ts';
+import { codeOf } from '../base/retry.ts';
 import { TextError } from '../base/user-input/text-file.ts';
 import { ForgeError } from '../forge/errors.ts';
 import type { GitError } from '../git/git.ts';
@@ -24,6 +25,8 @@ export interface ExitReport {
  */
 const setupErrors = [HomeError, StoreError, NetworkError, ForgeError, TextError] as const;
 
+export const diskFullCodes: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG'];
+
 /** Maps any error to a message and an exit code. `command` is the name of the failed command. */
 export function toExitReport(thrown: unknown, command: string, args: readonly string[] = []): ExitReport {
   const error = unwrapSuppressedError(thrown);
@@ -35,6 +38,11 @@ export function toExitReport(thrown: unknown, command: string, args: readonly st
     return { exitCode: ExitCodes.usage, message: joinLines(messageOf(error)) };
   }
   if (hasErrorName(error, 'GitError')) return { exitCode: ExitCodes.failed, message: joinLines(messageOf(error)) };
+  if (diskFullCodes.includes(codeOf(error)))
+    return {
+      exitCode: ExitCodes.failed,
+      message: `the disk is full (${joinLines(messageOf(error))}): free some space`,
+    };
   return {
     exitCode: ExitCodes.failed,
     message: `unexpected error: ${joinLines(messageOf(error))}. For details, run the command again with LOG_LEVEL=debug.`,

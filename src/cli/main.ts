@@ -15,7 +15,7 @@ import { isForegroundStart } from '../daemon/updater/launch.ts';
 import { locateHome, normalizeHomeEnv } from '../peer/home/home.ts';
 import { type CommandEntry, commandGroups } from './command-list.ts';
 import type { Context } from './context.ts';
-import { toExitReport } from './errors.ts';
+import { diskFullCodes, toExitReport } from './errors.ts';
 import { wrapLines } from './output/table.ts';
 
 type ProcessIo = Omit<Context, 'setExitCode' | 'version' | 'printUnredacted'>;
@@ -70,8 +70,6 @@ function ensureWorkingDirectory(): string {
 
 const terminalWidth = ({ isTTY, columns }: NodeJS.WriteStream): number | null =>
   isTTY === true ? columns || null : null;
-
-const diskFullCodes: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG'];
 
 /**
  * Exits after a write error on stdout. A full disk is reported as a failure. A closed pipe (`peer tasks | head`) or a

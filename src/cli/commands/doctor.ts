@@ -59,6 +59,13 @@ export function addDoctorCommand(program: Command, context: Context): void {
     });
 }
 
+const testAdvice = {
+  skipped: 'All tests have skipped themselves. Their conditions say what they lack, such as a GPU or a key.',
+  missing:
+    'The mesh also works without tests, but you must then check each change yourself. If the peer has missed your tests, add --fix to let an agent write .peer/checks.yml.',
+  broken: 'If the tests need a service, a variable or a setup step, add --fix to let an agent write .peer/checks.yml.',
+} as const;
+
 /**
  * Checks this PC, or dry-runs `repo` if given. `settings` holds the lines that the user should add to the config file.
  */
@@ -67,12 +74,12 @@ async function runChecks(context: Context, { json, repo, with: others, fix }: Do
   if (repo === undefined) {
     const { describeWhatIsMissing, runDoctorChecks } = await import('../doctor.ts');
     const checks = await withProgress(context, 'checking', runDoctorChecks(context, clientOf(context), flags));
-    const summary = await describeWhatIsMissing(context.env, clientOf(context), checks);
+    const summary = await describeWhatIsMissing(context, clientOf(context), checks);
     const advice = summary === null ? '' : `\n\n${wrapLines(summary, context.columns)}`;
     return { checks, settings: null, advice, fixPrompt: null, checksFile: null };
   }
   const { dryRunRepository } = await import('../dry-run/dry-run-repository.ts');
-  const { checks, settings, isVerified, lacksRepository, skipsAll, fixPrompt, checksFile, stepsAdvice } =
+  const { checks, settings, isVerified, lacksRepository, testFault, fixPrompt, checksFile, stepsAdvice } =
     await dryRunRepository(context, repo, flags, others, (found) =>
       (json ? context.err : context.out)(formatChecks(context, found)),
     );
@@ -80,11 +87,7 @@ async function runChecks(context: Context, { json, repo, with: others, fix }: Do
   const advice = [
     stepsAdvice,
     settingsText && `To fix this, run on this PC:${settingsText}`,
-    !fix &&
-      fixPrompt !== null &&
-      (skipsAll
-        ? 'All tests have skipped themselves. Their conditions say what they lack, such as a GPU or a key.'
-        : 'If the tests need a service, a variable or a setup step, add --fix to let an agent write .peer/checks.yml.'),
+    !fix && fixPrompt !== null && testAdvice[testFault],
     fix &&
       fixPrompt === null &&
       `No task was started: ${isVerified ? 'the tests already work' : lacksRepository ? 'the tests need another repository, which only --with can allow' : 'the cause is on this PC, not in the repository'}.`,

@@ -21,7 +21,7 @@ import { commandScratchOf } from '../../peer/home/scratch.ts';
 import { dryRun } from '../../project/dry-run.ts';
 import { listErrors } from '../../project/failure-lines.ts';
 import { toFailureReport } from '../../project/judge/failures.ts';
-import { listWaitingChecks } from '../../project/judge/verdict.ts';
+import { listWaitingChecks, type Verdict } from '../../project/judge/verdict.ts';
 import { formatWithFolder } from '../../project/pipeline.ts';
 import { Programs } from '../../project/run/programs.ts';
 import type { ShellEvent } from '../../project/run/shell/shell.ts';
@@ -171,7 +171,7 @@ export async function dryRunRepository(
       settings: summary.settings,
       isVerified,
       lacksRepository,
-      skipsAll: verdict?.problem?.code === 'no-tests' && verdict.checks.some(({ skippedCount }) => skippedCount),
+      testFault: nameTestFault(verdict),
       fixPrompt,
       checksFile,
       stepsAdvice: ownCommand
@@ -258,4 +258,11 @@ function toCheck(name: string, event: EndEvent): Check {
   const errorLine = (stage === 'install' ? failure.summary.errors[0] : undefined) ?? findErrorLine(failure.tail);
   const quote = errorLine === undefined ? '' : `: ${sanitizeLine(oneLine(errorLine, 200))}`;
   return { name: stage, ...toFinding(`${name} ${failure.exitDescription} ${durationText}${quote}`) };
+}
+
+function nameTestFault(verdict: Verdict | null): 'skipped' | 'missing' | 'broken' {
+  if (verdict?.problem?.code === 'no-tests' && verdict.checks.some(({ skippedCount }) => skippedCount))
+    return 'skipped';
+  const lacksTests = verdict?.problem === null && verdict.checks.every(({ result }) => result === 'passed');
+  return lacksTests ? 'missing' : 'broken';
 }

@@ -4,7 +4,9 @@ import type { Environment } from '../../base/process-context.ts';
 import { badFinding, type Finding, goodFinding, warningFinding } from '../../daemon/checks/finding.ts';
 import type { MissingPermission, PermissionReport } from '../../forge/code-host.ts';
 import { ForgeError } from '../../forge/errors.ts';
+import { forgeAddress, formatOtherForgeHint } from '../../forge/http/address.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
+import type { Repository } from '../../protocol/task/repository.ts';
 import type { HostId } from '../../protocol/values/ids.ts';
 import { isWatched } from './is-watched.ts';
 
@@ -56,15 +58,27 @@ async function checkRepositoryPermissions(
   }
 }
 
-/** Returns the `owner/name` of the clone at `cwd`, or null if it is not a clone of a GitHub repository. */
-export async function findCurrentRepository(cwd: string, env: Environment): Promise<string | null> {
+async function findOrigin(cwd: string, env: Environment): Promise<Repository | null> {
   try {
-    const repository = await readOriginRepository(cwd, { env, host: 'this' as HostId });
-    return repository.type === 'github' ? `${repository.owner}/${repository.name}` : null;
+    return await readOriginRepository(cwd, { env, host: 'this' as HostId });
   } catch (error) {
     if (error instanceof RepositoryError) return null;
     throw error;
   }
+}
+
+/** Returns the `owner/name` of the clone at `cwd`, or null if it is not a clone of a GitHub repository. */
+export async function findCurrentRepository(cwd: string, env: Environment): Promise<string | null> {
+  const origin = await findOrigin(cwd, env);
+  return origin?.type === 'github' ? `${origin.owner}/${origin.name}` : null;
+}
+
+/** A GitHub login does not help in a clone of another server, which may be a Gitea. */
+export async function adviseOnLogin(cwd: string, env: Environment): Promise<string> {
+  const isOnOtherServer = formatOtherForgeHint(env) !== '' && (await findOrigin(cwd, env))?.type === 'git';
+  return isOnOtherServer
+    ? 'set GITEA_SERVER_URL and GITEA_TOKEN if the server of this clone is a Gitea, or GITHUB_TOKEN for GitHub'
+    : forgeAddress(env).loginAdvice;
 }
 
 async function fetchPermissions(

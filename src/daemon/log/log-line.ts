@@ -53,7 +53,7 @@ const formatAttemptEnd = ({ how, question }: LogFields): unknown =>
 const attemptEndTexts: Readonly<Record<string, string>> = {
   superseded: 'another PC continues the task',
   drained: 'interrupted; the next attempt continues its work',
-  refused: 'left to another PC',
+  refused: 'given back, because this PC cannot do the work now',
   quota: 'its agent takes no more work for now',
 };
 

@@ -49,6 +49,12 @@ it.each([
   expect((await rehearse(repositoryWith({ 'package.json': manifest }))).stdout).toMatch(row);
 });
 
+it.skipIf((await whyNoSandbox()) !== null)('suggests no service for a repository without tests', async () => {
+  const { stdout } = await rehearse(repositoryWith({ 'README.md': 'Hello\n' }));
+  expect(stdout).toContain('The mesh also works without tests');
+  expect(stdout).not.toContain('need a service');
+});
+
 it.skipIf((await whyNoSandbox()) !== null)('shows the output of what fails, and names one way out', async () => {
   const repo = repositoryWith({ Makefile: 'test:\n\t@echo no calendar; false\n' });
   const { code, stdout, stderr } = await rehearse(repo);

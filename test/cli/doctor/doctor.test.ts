@@ -170,6 +170,15 @@ describe('peer doctor', () => {
     expect(world.stdout.join('\n')).toMatch(/^BAD +agent +\S+config\.json:1: anthropic: no key: set ANTHROPIC/m);
   });
 
+  it('advises a Gitea token in a clone that is not on GitHub', async () => {
+    using world = new CliWorld();
+    git(world.folder, 'init', '--quiet');
+    git(world.folder, 'remote', 'add', 'origin', 'http://127.0.0.1:9/acme/widgets.git');
+    await world.run(['doctor'], { PATH: process.env.PATH });
+    expect(world.stdout.join('\n')).toContain('GITEA_SERVER_URL');
+    expect(world.stdout.join('\n')).not.toContain('gh auth login');
+  });
+
   it('ends with what this PC lacks for tasks, and keeps the name `executor` in JSON', async () => {
     using world = new CliWorld();
     const lastLine = async (): Promise<string | undefined> => {

@@ -12,6 +12,11 @@ it.each([
   [new GitError('network', 'git fetch: no route to host', '', 128), 1, 'git fetch: no route to host'],
   [new SuppressedError(new Error('cannot close'), new GitError('network', 'no route', '', 128)), 1, 'no route'],
   [
+    Object.assign(new Error('ENOSPC: write'), { code: 'ENOSPC' }),
+    1,
+    'the disk is full (ENOSPC: write): free some space',
+  ],
+  [
     new Error('x is undefined'),
     1,
     'unexpected error: x is undefined. For details, run the command again with LOG_LEVEL=debug.',
