@@ -20,7 +20,7 @@ const print = (text: string): void => console.log(secrets.redact(text));
 const options = readOptions(env);
 const interruption = new AbortController();
 let signalNumber = 0;
-signalled().then((number) => {
+void signalled().then((number) => {
   signalNumber = number;
   print('\nStopping the peer, and writing the report …');
   interruption.abort();

@@ -14,6 +14,7 @@ if (process.platform === 'win32') {
   );
   process.exitCode = 2;
 } else {
+  // biome-ignore lint/nursery/noFloatingPromises: an old Node cannot parse a top-level `await`, and must get its message
   run(process.argv.slice(2));
 }
 

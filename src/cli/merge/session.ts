@@ -127,6 +127,7 @@ export class ReviewSession implements AsyncDisposable {
   }
 
   preloadIssue(work: Work): void {
+    // biome-ignore lint/nursery/noFloatingPromises: it never rejects, and the next call returns its result
     this.loadIssue(work);
   }
 

@@ -5,7 +5,7 @@ import type { Narrowing } from '../ecosystem.ts';
 
 /**
  * pytest collects a file on its command line without asking `pytest_ignore_collect`. pytest 7 needs a package's `__init__.py`.
- * pytest still loads such a file, and the `conftest.py` of every folder. If one of those skips, that is no test of the change.
+ * pytest still loads such a file, and the `conftest.py` of every folder. If one of those skips, that is not a test of the change.
  * A plugin that splits the suite would put other tests into this group, so the run then fails, and the whole suite runs.
  */
 const toPlugin = (paths: readonly string[]): string => `import os, pytest

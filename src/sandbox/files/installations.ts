@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { expandBraces, globThroughLinks } from '../../base/files/glob.ts';
+import { globThroughLinks } from '../../base/files/glob.ts';
 import { listEntries } from '../../base/files/inspect.ts';
 import { isWithin, tryRealpath } from './visible-files.ts';
 
@@ -28,7 +28,7 @@ const partsByMarker: Readonly<Record<string, string>> = {
 };
 
 /** Where version managers and installers keep tools, relative to the home. All but `settingsFiles` is shared. */
-const managedGlobs = [
+export const managedGlobs = [
   `{.pyenv,.rbenv,.nodenv,.goenv,.jenv,.asdf,.local/share/mise}/${versionManagerParts}`,
   '.tool-versions',
   '.nvm/{versions,alias,nvm.sh,nvm-exec}',
@@ -57,7 +57,7 @@ const settingsFiles = [
 ];
 
 /** Each match is one download. Its parent folder is not shared, so a tool can still add another version there. */
-const downloadGlobs = [
+export const downloadGlobs = [
   '.cache/node/corepack/v1/*/*',
   '.cache/node/corepack/lastKnownGood.json',
   '.cache/{node-gyp,Cypress}/*',
@@ -67,9 +67,6 @@ const downloadGlobs = [
   '.m2/wrapper/dists/*',
   '.mix/archives/*',
 ];
-
-/** All that the sandbox may share from the home, whatever the PATH has. */
-export const sharedHomeGlobs: readonly string[] = [...managedGlobs, ...downloadGlobs].flatMap(expandBraces);
 
 export const findManagedTools = (home: string) => globThroughLinks(home, managedGlobs);
 export const findDownloads = (home: string): readonly string[] => [

@@ -26,7 +26,7 @@ describe('a crash of the store in memory', () => {
     await store.write([{ kind: 'task', task: taskOf('a'), record: someRecord(1) }]);
     held = true;
     let acknowledged = false;
-    store.write([{ kind: 'task', task: taskOf('b'), record: someRecord(2) }]).then(() => {
+    void store.write([{ kind: 'task', task: taskOf('b'), record: someRecord(2) }]).then(() => {
       acknowledged = true;
     });
     await waitFor('a sync', () => syncs.length === 1);

@@ -12,7 +12,8 @@ import type { AddressInfo } from 'node:net';
 import { delimiter, dirname, join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
-import { sharedHomeGlobs } from '../../../../src/sandbox/files/installations.ts';
+import { expandBraces } from '../../../../src/base/files/glob.ts';
+import { downloadGlobs, managedGlobs } from '../../../../src/sandbox/files/installations.ts';
 import { relayShell } from '../../../../src/sandbox/login/layout.ts';
 import type { SandboxPermissions } from '../../../../src/sandbox/permissions.ts';
 import { findExecutable } from '../../../../src/sandbox/processes/search-path.ts';
@@ -82,7 +83,9 @@ function addCanaries(folder: string): void {
 }
 
 async function fillHome(home: string, probeArgs: string): Promise<void> {
-  const globbed = sharedHomeGlobs.map((glob) => glob.replaceAll('*', 'x').replaceAll('[0-9]', '1'));
+  const globbed = [...managedGlobs, ...downloadGlobs]
+    .flatMap(expandBraces)
+    .map((glob) => glob.replaceAll('*', 'x').replaceAll('[0-9]', '1'));
   for (const folder of [...homeFolders, ...globbed]) mkdirSync(join(home, folder), { recursive: true });
   for (const build of playwrightBuilds) put(join(home, build, 'INSTALLATION_COMPLETE'), '');
   const bin = join(home, '.local/bin');
