@@ -149,7 +149,7 @@ limit only if its row names a setting.
 ## Evidence
 
 The peer reads all that decides a test result, a merge, the start of a task, or which files it publishes. Above one of these
-limits, the result is "Not verified", the mesh waits, or the attempt fails. The message names the limit.
+limits, the result is "No test result", the mesh waits, or the attempt fails. The message names the limit.
 
 | Limit for | Value |
 | --- | --- |

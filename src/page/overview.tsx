@@ -9,7 +9,8 @@ import { isInParts, totalCostOf } from '../view/parts.ts';
 import type { PeerJson } from '../view/peer-json.ts';
 import { workSubjectOf, workTitleOf } from '../view/task/follow-ups.ts';
 import type { Status } from '../view/task/statuses.ts';
-import { fixLabelOf } from '../view/text/checks/verdict-text.ts';
+import { headlines } from '../view/text/checks/headline.ts';
+import { fixHeadlineOf, headlineOfHead } from '../view/text/checks/verdict-text.ts';
 import { rowOf } from '../view/text/merge/merge-table.ts';
 import { listQuotas, type QuotaText } from '../view/text/models/quota-text.ts';
 import { findEndedPart, parentTexts } from '../view/text/parts-text.ts';
@@ -54,13 +55,14 @@ export function badgeOf(work: Work): readonly [string, Tone] {
   if (waitsFor === 'help') return ['Blocked', 'act'];
   if (isMerging(work)) return ['Merging', 'plain'];
   // The facts beside the badge say why.
-  if (waitsFor === 'fix') return [fixLabelOf(work), 'act'];
+  if (waitsFor === 'fix') return [headlines[fixHeadlineOf(work).state].label, 'act'];
   const wait = waitsFor === 'review' ? findMergeReason(work) : null;
   // No poll has asked the forge, so the forge is not what the pull request waits for.
   if (wait === 'forge-pending' && work.pull?.unknownSince !== undefined) return ['Not polled', 'quiet'];
   if (wait !== null) return [rowOf(wait).label, 'warn'];
   if (waitsFor === 'review' && hasConcern(concerns, 'work-left-out')) return ['Incomplete', 'warn'];
-  if (waitsFor === 'review' && (head?.verdict === 'unverified' || isBad(head))) return ['Not verified', 'warn'];
+  if (waitsFor === 'review' && head && (head.verdict === 'unverified' || isBad(head)))
+    return [headlines[headlineOfHead(head).state].label, 'warn'];
   return current.result?.nothingToDo ? ['Nothing to do', 'good'] : badges[status];
 }
 

@@ -101,7 +101,7 @@ export function WorkPage({ work, parent, nameOf, isConnected }: WorkPageProps) {
       {isAsking && current.parts && (
         <AgentText
           title="If you approve"
-          text={describeProposal(current.parts)
+          text={describeProposal(current.parts, current.costUsd)
             .map((sentence) => `- ${sentence}`)
             .join('\n')}
         />

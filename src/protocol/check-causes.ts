@@ -45,7 +45,7 @@ export interface CauseRow {
   readonly isShown?: true;
   /** For a check's row and the API's list of reasons. It is true without the subject. */
   readonly brief: string;
-  /** Follows "Not verified:". By default, `brief`. */
+  /** Follows the label of a headline, such as "No test result:". By default, `brief`. */
   problem?(subject: string, pc: string): string;
   /** Says why another PC's test command gave no result "there". */
   wait?(subject: string): string;

@@ -52,9 +52,10 @@ codex        -      2
 2 runs have no known cost: the agent used a subscription or a local model, or does not report costs`);
 });
 
-it('runs without a price have no known cost', () => {
+it('says nothing about costs if no run has a price', () => {
   const unpriced = describeCosts([row('2026-03-04', null, 'command')], ['2026-03-04', '2026-03-04'], () => 'desktop');
-  expect(unpriced).toMatch(/^no known cost for 1 agent run: 2026-03-04 \(UTC\)\n/);
+  expect(unpriced).toMatch(/^1 agent run: 2026-03-04 \(UTC\)\n/);
+  expect(unpriced).not.toMatch(/cost/i);
 });
 
 it('a subscriber sees the runs and the time of each issue, and no column of dashes', () => {

@@ -134,7 +134,7 @@ it.each([
 it('the line of a draft says that its checks fail', () => {
   const draft = pulled('old draft', 1, 8, { checks: 'passed' }, false);
   expect(notesIn({ ...draft, createdAt: '2026-02-01T00:00:00.000Z' })).toEqual([
-    'PR #8 · its checks fail in the mesh · CI passed',
+    'PR #8 · not ready · its checks fail in the mesh · CI passed',
   ]);
 });
 
@@ -165,7 +165,7 @@ it('a row says what is true of the head', () => {
   expect(namesIn(draft())).toEqual({ person: ['issue'] });
   expect(notesIn(draft(), fix(true))).toEqual(['PR #2 · verified · CI passed']);
   expect(notesIn(draft({ head: commit(7), checks: 'passed' }))).toEqual([
-    'PR #2 · not checked by the mesh · CI passed',
+    'PR #2 · not checked · the mesh has not tested this commit · CI passed',
   ]);
   expect(namesIn(step('issue', 1, pushed(1, true)), fix(false))).toEqual({ person: ['issue'] });
   expect(namesIn(step('issue', 1, pushed(1, true, { checks: 'failed' })))).toEqual({ person: ['issue'] });
@@ -177,7 +177,10 @@ it('a head that removes tests needs a person, and is not ready', () => {
     state,
     result: { ...result, testProblem: { code: 'removed', subject: 'npm test' } },
   });
-  expect([namesIn(issue), ...notesIn(issue)]).toEqual([{ person: ['issue'] }, 'PR #2 · it removes tests']);
+  expect([namesIn(issue), ...notesIn(issue)]).toEqual([
+    { person: ['issue'] },
+    'PR #2 · removes tests · `npm test` runs fewer tests than without the change',
+  ]);
 });
 
 it('a pull request is not to be reviewed while a request is waiting', () => {
@@ -185,7 +188,7 @@ it('a pull request is not to be reviewed while a request is waiting', () => {
   expect(namesIn(issue)).toEqual({ waiting: ['issue'] });
   expect(notesIn(issue)).toEqual(['PR #2 · a request is waiting']);
   expect(notesIn(step('issue', 1, pushed(1, false, { requestWaiting: true })))).toEqual([
-    'PR #2 · a request is waiting · its checks fail',
+    'PR #2 · a request is waiting · not ready: its checks fail',
   ]);
   expect(notesIn(issue, followUp('review:9', 2, { state: 'assigned' }))).toEqual([
     'PR #2 · answering comments · desktop · a request is waiting',

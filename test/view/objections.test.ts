@@ -116,13 +116,15 @@ describe('a rejection', () => {
     const { steps } = workOf(['desktop', 1, { ...fails, details: {} }], ['laptop', 2, passes]);
     const electors = [{ peer: peerIdOf('desktop'), name: 'desktop', reachable: true }];
     const head = piecesOfWork(steps.map((one) => ({ ...one, electors })))[0]?.head;
-    expect(head && verdictText(head)).toMatch(/^failed on desktop/);
+    expect(head && verdictText(head)).toMatch(/^fix not confirmed: it failed on desktop/);
   });
 
   test('keeps a head that has passed elsewhere from being verified, and names its PC', () => {
     const work = workOf(['desktop', 1, fails], ['laptop', 2, passes]);
     expect([work.head?.verdict, needsFix(work), findMergeReason(work)]).toEqual(['unverified', false, 'awaits-author']);
-    expect(work.head && verdictText(work.head)).toBe('failed on desktop, and has not passed there since');
+    expect(work.head && verdictText(work.head)).toBe(
+      'fix not confirmed: it failed on desktop, and has not passed there since',
+    );
   });
 
   test('keeps a later removal of tests a failure, despite a pass elsewhere', () => {

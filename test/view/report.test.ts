@@ -59,7 +59,10 @@ test('every text shows the checks, the failing tests and the proof of the verdic
 test('the evidence names a file that no test covers', () => {
   const work = workOf(finishedWith(createVerdict('not-run', { untestedPaths: ['count.rb'] })));
   expect(reportOn({ work }, nameOf, nowMs)).toContainEqual(
-    expect.objectContaining({ topic: 'evidence', text: 'the tests pass, but none were found for `count.rb`' }),
+    expect.objectContaining({
+      topic: 'evidence',
+      text: '1111111111: partly tested: the tests pass, but none were found for `count.rb`',
+    }),
   );
 });
 
@@ -71,7 +74,7 @@ describe('a morning of 15 results', () => {
   ])('shows all, and the six special ones, at %s', (_, render) => {
     const text = render();
     expect(new Set(text.match(/PR #\d+/g)).size).toBe(15);
-    expect(text).toMatch(/Needs you 1.*\n.*PR #106 · its checks fail/);
+    expect(text).toMatch(/Needs you 1.*\n.*PR #106 · not ready/);
     expect(text).toMatch(/PR #110 · \+149 −1 · base moved(?!.*verified)/);
     expect(text).toContain('PR #103 · changes dependencies');
     expect(text).toMatch(
@@ -160,7 +163,7 @@ describe('a result opens with', () => {
       'The agent’s last message:',
       '| Done!',
       '',
-      'head       1111111111: its checks pass · 212 tests · new tests fail on old code',
+      'head       1111111111: verified: its checks pass · 212 tests · new tests need this change',
       'files      cart.js, cart.test.js, and 1 more',
     ]);
     expect(text).not.toMatch(/ATTEMPT|assigned|submitted|specialty/);

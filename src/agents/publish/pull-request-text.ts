@@ -18,6 +18,7 @@ import type { CommitId } from '../../protocol/values/ids.ts';
 import { formatUsd } from '../../protocol/values/money.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import type { Objection } from '../../view/concerns/objections.ts';
+import { headlines } from '../../view/text/checks/headline.ts';
 import { formatIssueLine, takePartOf } from '../description/issue-line.ts';
 import { type AgentOutput, noOutput } from '../description/output.ts';
 import {
@@ -160,7 +161,7 @@ export function toVerdictSection(task: Task, commit: CommitId, description: Work
       mustPass: body.verify !== null,
       hasEarlierResults: existingBranchOf(body) !== null,
       objections,
-    }) ?? 'Not verified.',
+    }) ?? `${headlines['no-result'].label}.`,
     isChangeAtFault(verdict) &&
       `To ask the agent for a fix, comment \`/peer\` followed by a hint.${formatWatchCondition(body)}`,
     rebasedOntoBranch && formatRebaseNotice(rebasedOntoBranch),

@@ -12,7 +12,6 @@ import {
   failedTestsOf,
   hasOnlyOldFailures,
   holdCauseOfVerdict,
-  isChangeAtFault,
   listWaitingChecks,
   oldFailuresOf,
   type ShownCounts,
@@ -36,12 +35,20 @@ import {
   checkResultText,
   checkTitle,
   describeOldFailures,
-  noNewFailuresText,
   oldTestsPassText,
   type ProofFacts,
   proofText,
   skippedTestsSuffix,
 } from '../../view/text/checks/check-text.ts';
+import {
+  formatHeadline,
+  type Headline,
+  type HeadlineFacts,
+  headlineOfResult,
+  headlines,
+  namePassedChecks,
+  turnOf,
+} from '../../view/text/checks/headline.ts';
 import {
   type Audience,
   borrowedCommandText,
@@ -49,6 +56,7 @@ import {
   onPcText,
 } from '../../view/text/checks/settings-text.ts';
 import { allowHostsText, hasWayOut, testProblemText, wayOutText } from '../../view/text/checks/test-problem-text.ts';
+import { stateOfObjections } from '../../view/text/checks/verdict-text.ts';
 import { listWaitCauses, waitAdviceText } from '../../view/text/checks/wait-text.ts';
 import { questionPrefix } from '../prompt/last-message.ts';
 import { toDetailedError, toFindings, toSettingsNotes } from './concern-details.ts';
@@ -283,11 +291,21 @@ const acceptRemovalText =
 const acceptSkipsText =
   'A skipped test proves nothing, so this change is not merged automatically. A `/peer merge` accepts that, if the mesh watches this repository.';
 
-function formatUnverifiedHeadline(verdict: Verdict, reason: string): string {
-  const facts = oldFailuresOf(verdict);
-  const haveTestsRun = Boolean(facts?.passed || facts?.failed);
-  const outlook = haveTestsRun && hasOnlyOldFailures(verdict) ? ` There are ${noNewFailuresText(facts)}.` : '';
-  return `Not verified: ${reason}.${outlook}`;
+/** A verdict knows more about its cause than the result that other PCs get. */
+function toHeadline(verdict: Verdict, reason: string): Headline {
+  const { problem, untestedPaths: [untestedFile] = [] } = verdict;
+  const facts: HeadlineFacts = {
+    verified: toVerifiedFlag(verdict),
+    checks: [...toCheckRows(verdict)],
+    oldFailures: oldFailuresOf(verdict),
+    ...(problem && { testProblem: problem }),
+    ...(untestedFile && { untestedFile }),
+  };
+  const { state, fact } = headlineOfResult(facts);
+  if (state === 'passed' || (state === 'old-failures' && problem?.code === 'fails-on-base')) return { state, fact };
+  if (state === 'old-failures') return { state, fact: `${fact}, and ${reason}` };
+  const passes = state === 'no-tests' && namePassedChecks(facts);
+  return { state, fact: passes ? `${reason}. ${passes}` : reason };
 }
 
 /** What the agent's work lacks, as a result has it. */
@@ -318,12 +336,15 @@ export function formatVerdictSection(
   if (reason === null) return null;
   const rows = toCheckRows(verdict);
   const commits = base && rows.length > 0 && `${commit.slice(0, 10)} together with ${describeBase(base)}`;
-  const unverified = isChangeAtFault(verdict) ? `**Not ready: ${reason}.**` : formatUnverifiedHeadline(verdict, reason);
-  const contested = objections.length > 0 && `Not verified yet. ${describeObjections(objections)}`;
-  const heading =
-    type === 'passed' && !contested
-      ? [`Verified${commits ? `: ${commits}` : ''}${skippedTestsSuffix(rows)}.`]
-      : [contested || unverified, commits && `Checked: ${commits}.`];
+  const headline = toHeadline(verdict, reason);
+  const state = objections.length > 0 ? stateOfObjections(objections) : headline.state;
+  const mayBeAccepted = state === 'removed' ? verdict.removedTests !== undefined && !hasEarlierResults : !mustPass;
+  const heading = [
+    objections.length > 0 ? `${headlines[state].label}. ${describeObjections(objections)}` : formatHeadline(headline),
+    // The poller knows whether a repair follows a failure, and whether earlier commits stand against a removal.
+    state !== 'failed' && !(state === 'removed' && hasEarlierResults) && turnOf({ state }, !mayBeAccepted),
+    commits && `Checked: ${commits}.`,
+  ];
   const notes = [
     describeEnvironment(environment),
     ...describeOthers(verdict),

@@ -6,9 +6,7 @@ import type { ControlClient } from '../../peer/control/client.ts';
 import type { RetryRequest } from '../../peer/control/schemas/peer.ts';
 import { parseDurationOption, parseUsdOption } from '../../peer/home/settings/flag-parsers.ts';
 import { Limits } from '../../protocol/values/limits.ts';
-import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
-import { addsToBranch } from '../../view/concerns/head.ts';
 import { warnAboutRepeating } from '../../view/task/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { isEnded } from '../../view/text/task-text.ts';
@@ -164,8 +162,6 @@ async function startNextRound(
   // With --follow, the new task's id is printed right after this text.
   const actionText = flags.follow === true ? `${answeredText}, continuing as task` : answeredText;
   const task = printSubmission(context, reply, flags, isAnswer ? actionText : undefined);
-  if (isAnswer && reply.type === 'submitted' && reply.view !== undefined && flags.json !== true)
-    context.err(`note: ${explainNextRound(reply.view)}`);
   if (request?.allowWorkflows && reply.type === 'submitted')
     context.err('note: later changes to this work may change workflows too.');
   // The warning about repeating was printed before the request.
@@ -189,16 +185,6 @@ async function confirmRepeating({ ask, isTerminal }: Context, client: ControlCli
 async function fetchLastRound(client: ControlClient, taskRef: string): Promise<TaskJson> {
   const task = await client.task(taskRef);
   return task.retriedAs === null ? task : client.task(task.retriedAs);
-}
-
-/** Explains why an answer leads to another id, and to a branch name with a suffix (see `resultBranchOf`). */
-function explainNextRound(task: TaskJson): string {
-  const earlierTask = task.retryOf === null ? 'the earlier task' : `task ${shortTaskId(task.retryOf)}`;
-  const text = `an answer starts a new task with its own ID, and the new task continues the work of ${earlierTask}.`;
-  // An order only tells the mesh to start the parts of a plan, and each part gets its own branch.
-  if (task.order !== undefined) return text;
-  if (addsToBranch(task)) return `${text} The agent adds to the same branch.`;
-  return `${text} This is round ${task.round} of the work, so the name of a new branch will end in -${task.round}.`;
 }
 
 /** The number of a pull request means a failed or open follow-up on it, if there is one. Retrying that opens nothing. */

@@ -20,7 +20,7 @@ export function describeCosts(
   const dateRangeText = from === to ? from : `${from} to ${to}`;
   const [total] = sumRows(rows, () => '');
   if (total === undefined) return `no agent runs: ${dateRangeText} (UTC)`;
-  const cost = total.costUsd === null ? 'no known cost' : costText(total.costUsd);
+  const cost = total.costUsd === null ? '' : `${costText(total.costUsd)} for `;
   const breakdownBy = (heading: string, labelOf: (row: CostRow) => string): readonly string[] => {
     const totals = sumRows(rows, labelOf).toSorted((a, b) => (b.costUsd ?? 0) - (a.costUsd ?? 0) || b.runs - a.runs);
     return [
@@ -32,14 +32,14 @@ export function describeCosts(
     ];
   };
   return joinSections(
-    [`${cost} for ${pluralize(total.runs, 'agent run')}: ${dateRangeText} (UTC)`],
+    [`${cost}${pluralize(total.runs, 'agent run')}: ${dateRangeText} (UTC)`],
     [formatChart(rows, from, to, columns)],
     breakdownBy('REPOSITORY', ({ repository }) => repository),
     breakdownBy('PC', ({ peer }) => nameOf(peer)),
     breakdownBy('AGENT', ({ agent }) => agent ?? unknownAgentLabel),
     [
       ...(rows.some(({ agent }) => agent === null) ? [unknownAgentFootnote] : []),
-      ...(total.unpriced === 0 ? [] : [unpricedRunsFootnote(total.unpriced)]),
+      ...(total.unpriced === 0 || total.costUsd === null ? [] : [unpricedRunsFootnote(total.unpriced)]),
     ].map((line) => wrapLines(line, columns)),
   );
 }

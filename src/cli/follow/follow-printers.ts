@@ -152,7 +152,7 @@ function formatResultLines(task: TaskJson): readonly string[] {
   const reason = failureText(task);
   return [
     // The next line of progress often replaces the verdict before it is sent.
-    ...(task.result?.verified === true ? [`verified: the ${passText(shownResultOf(task)?.checks)}`] : []),
+    ...(task.result?.verified === true ? [`verified: its ${passText(shownResultOf(task)?.checks)}`] : []),
     `${hasCheckProblem(task) ? needsAttentionWord : statusWord(task)}: ${reason === null ? resultText(task) : truncateWithHint(reason, task)}`,
   ];
 }

@@ -7,7 +7,7 @@ import { hasConcern } from '../../view/concerns/concerns.ts';
 import { isBad } from '../../view/concerns/head.ts';
 import type { MergePreview } from '../../view/merge-preview.ts';
 import type { MergeReasonType } from '../../view/merge-reason.ts';
-import { verdictText } from '../../view/text/checks/verdict-text.ts';
+import { headlineOfHead } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { polledReasonOf } from '../../view/text/merge/merge-text.ts';
 import { isMerging, type Work } from '../../view/work.ts';
@@ -35,7 +35,9 @@ const obstacleTexts: Readonly<Partial<Record<MergeReasonType, (work: Work) => st
   'request-waiting': () => 'a request for a change is waiting',
   'agent-working': describeOpenStep,
   'tests-failed': ({ head }) =>
-    head && isBad(head) ? verdictText(head) : 'its checks failed on an earlier commit, and no result shows a fix',
+    head && isBad(head)
+      ? headlineOfHead(head).fact
+      : 'its checks failed on an earlier commit, and no result shows a fix',
   'check-failed': () => 'CI fails',
   draft: () => 'it is a draft',
   'edits-checks-file': () => 'it changes `.peer/checks.yml`, so you must merge it yourself',

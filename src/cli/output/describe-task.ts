@@ -15,7 +15,8 @@ import {
   wasRefusedBeforeStart,
 } from '../../view/task/attempts.ts';
 import type { BidJson, TaskJson } from '../../view/task-json.ts';
-import { fixLabelOf, verdictText } from '../../view/text/checks/verdict-text.ts';
+import { headlineText } from '../../view/text/checks/headline.ts';
+import { fixHeadlineOf } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { toLowerLabel } from '../../view/text/merge/merge-text.ts';
 import { bidText, rankOf, specialtyLabel, specialtyText } from '../../view/text/placement/auction-text.ts';
@@ -41,7 +42,6 @@ import {
   awaitsOtherPc,
   findMergeReason,
   isMerging,
-  needsFix,
   piecesOfWork,
   type Work,
   withHeadOf,
@@ -160,10 +160,7 @@ const withFirstStep = ([label, text]: DetailRow, firstStep: string | null): Deta
 function headingOf(task: TaskJson, work: Work | null): string {
   if (!work?.published || (task.dismissed && task.result === null)) return statusHeadingOf(task, task);
   const { current, status, waitsFor, head } = work;
-  if (waitsFor === 'fix') {
-    const texts = [fixLabelOf(work).toLowerCase(), head && needsFix(work) ? verdictText(head) : 'CI fails'];
-    return [...new Set(texts)].join(': ');
-  }
+  if (waitsFor === 'fix') return headlineText(fixHeadlineOf(work));
   const wait = waitsFor === 'review' ? findMergeReason(work) : null;
   if (wait === null && isMerging(work)) return 'merging';
   return wait === null

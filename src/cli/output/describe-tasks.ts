@@ -4,6 +4,7 @@ import { parsePullKey } from '../../protocol/values/task-key.ts';
 import { addsNoFailure } from '../../protocol/watching/merging.ts';
 import { countAttempts } from '../../view/task/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
+import { lowerLabelOf, stateOf } from '../../view/text/checks/headline.ts';
 import { priorityText } from '../../view/text/placement/queue-text.ts';
 import { adviseOnWait, describeRefusal, explainWait, formatWaitReason } from '../../view/text/placement/wait-reason.ts';
 import {
@@ -16,7 +17,6 @@ import {
   splitQuestion,
   statusWord,
   triggerText,
-  unverifiedWord,
 } from '../../view/text/task-text.ts';
 import { createTitleFormatter } from '../../view/text/titles.ts';
 import { piecesOfWork, type Work, withHeadOf } from '../../view/work.ts';
@@ -89,9 +89,8 @@ function formatStateCell(task: TaskJson): string {
   if (task.status !== 'in-review' || task.result === null) return statusWord(task);
   if (hasNewerCommits(task)) return 'done, has newer commits';
   const { verified, secondLook, pullRequest } = task.result;
-  if (verified === null) return `done, ${unverifiedWord(task.result)}`;
-  if (addsNoFailure(task.result)) return 'done, no new failures';
-  if (!verified) return pullRequest === null ? 'done, checks fail' : 'draft: checks fail';
+  const isDraft = verified === false && pullRequest !== null && !addsNoFailure(task.result);
+  if (!verified) return `${isDraft ? 'draft:' : 'done,'} ${lowerLabelOf({ state: stateOf(task.result) })}`;
   return secondLook?.remarks === null ? 'done, not reviewed' : 'done';
 }
 

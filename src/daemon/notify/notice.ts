@@ -3,12 +3,12 @@ import { clip } from '../../base/lines.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import { hasConcern } from '../../view/concerns/concerns.ts';
-import { holdCauseOf, isBad } from '../../view/concerns/head.ts';
+import { hasWaitedInVain, holdCauseOf, isBad } from '../../view/concerns/head.ts';
 import { findCurrentRefusal } from '../../view/task/api-refusals.ts';
 import { endTypeOf } from '../../view/task/end-type.ts';
 import { followUpGoalOf, taskSubjectOf } from '../../view/task/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
-import { verdictText } from '../../view/text/checks/verdict-text.ts';
+import { awaitedTestText, headlineOfHead } from '../../view/text/checks/verdict-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { polledReasonOf, toLowerLabel } from '../../view/text/merge/merge-text.ts';
 import { findEndedPart } from '../../view/text/parts-text.ts';
@@ -168,7 +168,11 @@ function newsOfResult(work: Work): News | null {
   const topic = isRecheck(step) ? `${step.result?.commit} ${holdCauseOf(step)}` : step.id;
   const news = { ...about(work, step), topic, event: 'finished' } as const;
   if (head && isBad(head))
-    return { ...news, title: `${subject} needs you: ${verdictText(head)}`, ...(isRecheck(step) && { mayPass: true }) };
+    return {
+      ...news,
+      title: `${subject} needs you: ${headlineOfHead(head).fact}`,
+      ...(isRecheck(step) && { mayPass: true }),
+    };
   if (work.waitsFor === 'review')
     return { ...news, title: `${subject} ${readinessOf(work)}`, ...(awaitsPoll(work, step) && { mayPass: true }) };
   const title = `${subject} needs you: CI fails`;
@@ -211,8 +215,8 @@ function awaitsPoll({ pull }: Work, step: TaskJson): boolean {
 
 /** A notification is sent once, so it leaves out the waits that end by themselves. */
 function readinessOf(work: Work): string {
-  if (work.head?.wait) return verdictText(work.head);
-  if (work.head && awaitsOtherPc(work)) return `is not verified: ${verdictText(work.head)}`;
+  if (work.head?.wait && !hasWaitedInVain(work.head)) return awaitedTestText(work.head);
+  if (work.head && awaitsOtherPc(work)) return `waits for a PC: ${headlineOfHead(work.head).fact}`;
   // Only checks that pass end a hold, and they then say so.
   if (work.head?.verdict !== 'passed' && wasLastVerdictBad(work.steps)) return 'waits for its checks';
   const wait = findMergeReason(work);

@@ -1,17 +1,27 @@
 /** The report on a piece of work. `peer task`, `--follow`, the live screen and the web page only lay out its rows. */
 
-import { inlineCode } from '../../base/lines.ts';
 import type { ResultDetails } from '../../protocol/result-details.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
-import { explainsVerdict, findAcceptableHold, hasConcern, listConcerns } from '../concerns/concerns.ts';
+import { explainsVerdict, hasConcern, listConcerns } from '../concerns/concerns.ts';
 import { type Head, isBad, settingsNotesOf } from '../concerns/head.ts';
 import type { TaskJson } from '../task-json.ts';
 import { borrowedCommandText, listSettingsTexts } from '../text/checks/settings-text.ts';
-import { findUnverifiedReason, verdictText, verdictToneOf } from '../text/checks/verdict-text.ts';
+import { turnOfHead, verdictText, verdictToneOf } from '../text/checks/verdict-text.ts';
 import { listWaitCauses } from '../text/checks/wait-text.ts';
 import { concernLabels, notableChangesOf, proofOf } from '../text/review-text.ts';
+import { isUpForReview } from '../text/status-label.ts';
 import { hasNewerCommits, type PeerNameLookup, splitQuestion, unchangedText } from '../text/task-text.ts';
-import { descriptionOf, findOpeningStep, isRepair, lastMessageOf, summaryOf, type Work, withHeadOf } from '../work.ts';
+import {
+  descriptionOf,
+  findOpeningStep,
+  findRepairState,
+  isMerging,
+  isRepair,
+  lastMessageOf,
+  summaryOf,
+  type Work,
+  withHeadOf,
+} from '../work.ts';
 import { type CheckFacts, isDetail, listCheckRows, listNotableRows, sumUpPassingDetails } from './check-rows.ts';
 import { type ReportRow, rowMakerFor } from './row.ts';
 import { shownResultOf } from './shown-result.ts';
@@ -104,20 +114,16 @@ function describeFiles(files: ResultDetails['changedFiles']): string | null {
 
 /** A verified head takes one line, with all that has passed behind it. */
 function listHeadRows(work: Work, head: Head, checks: readonly ReportRow[], facts: CheckFacts): readonly ReportRow[] {
-  const { testProblem } = shownResultOf(head.checkedBy) ?? {};
   const isVerified = head.verdict === 'passed' && !isBad(head);
   const folded = checks.filter((row) => isDetail(row, facts, isVerified));
-  const hold = head.wait ? undefined : findAcceptableHold(work.concerns);
-  const isCauseInWarning = hold && (testProblem?.code === 'removed' || testProblem?.code === 'fails-on-base');
-  const byCommand = isCauseInWarning && testProblem.subject ? ` by ${inlineCode(testProblem.subject)}` : '';
-  const verdict = [head.commit?.slice(0, 10), hold ? `not verified${byCommand}` : verdictText(head)]
-    .filter(Boolean)
-    .join(': ');
+  const verdict = [head.commit?.slice(0, 10), verdictText(head)].filter(Boolean).join(': ');
   const text = [verdict, ...(isVerified ? sumUpPassingDetails(facts) : [])].join(' · ');
-  const causes = head.wait ? listWaitCauses(settingsNotesOf(head)) : [!isCauseInWarning && findUnverifiedReason(head)];
+  const causes = head.wait ? listWaitCauses(settingsNotesOf(head)) : [];
+  const isOwnersTurn = isUpForReview(work) && !isMerging(work) && findRepairState(work) === null;
   return [
     ...evidence('head', text, verdictToneOf(work)).map((row) => (folded.length > 0 ? { ...row, folded } : row)),
     ...causes.flatMap((one) => evidence('cause', one, 'warn')),
+    ...evidence('to do', isOwnersTurn && turnOfHead(head, work.concerns), 'note'),
     ...checks.filter((row) => !folded.includes(row)),
   ];
 }

@@ -148,8 +148,8 @@ function totalCostText(work: Work): string | null {
   return usd === null ? null : `${formatUsd(usd)}, including the plan and all parts`;
 }
 
-const proposalText = ({ parts, status }: TaskJson): string | null =>
-  parts && status === 'needs-answer' ? describeProposal(parts).join(' ') : null;
+const proposalText = ({ parts, status, costUsd }: TaskJson): string | null =>
+  parts && status === 'needs-answer' ? describeProposal(parts, costUsd).join(' ') : null;
 
 /** The mesh fixes failed CI by itself. A head that failed the mesh's own checks waits for a person. */
 function fixHint({ id }: TaskJson, work: Work | null): string | null {

@@ -13,8 +13,8 @@ export const formatPartNames = (numbers: readonly number[]): string =>
 export const formatMergedCount = (states: readonly PartJson['state'][]): string =>
   `${states.filter((state) => state === 'done').length} of ${states.length} parts merged`;
 
-/** Says in three sentences or more what the approval of a plan with parts starts, and what that may cost. */
-export function describeProposal({ list, budgetUsd = null }: PartsJson): readonly string[] {
+/** Says what the approval of a plan with parts starts. The default budget matters only if the plan itself has cost money. */
+export function describeProposal({ list, budgetUsd = null }: PartsJson, planCostUsd: number | null): readonly string[] {
   const [first = [], ...later] = turnsOf(list);
   const starts = first.length === 1 ? 'starts first' : 'start at the same time';
   const sentences = [
@@ -22,10 +22,11 @@ export function describeProposal({ list, budgetUsd = null }: PartsJson): readonl
     `${formatPartNames(first.map(({ number }) => number))} ${starts}`,
     ...later.flat().map(({ number, after }) => `part ${number} starts after the merge of ${formatPartNames(after)}`),
     budgetUsd === null
-      ? `with an API key, each part and a final check have the default budget of ${formatUsd(defaultBudgetUsd)}, which is ${formatUsd(defaultBudgetUsd * (list.length + 1))} in total`
+      ? planCostUsd &&
+        `with an API key, each part and a final check have the default budget of ${formatUsd(defaultBudgetUsd)}, which is ${formatUsd(defaultBudgetUsd * (list.length + 1))} in total`
       : `the total budget is ${formatUsd(budgetUsd * (list.length + 1))}: ${formatUsd(budgetUsd)} for each part, and the same for a final check that nothing is missing`,
   ];
-  return sentences.map((sentence) => `${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}.`);
+  return sentences.flatMap((sentence) => (sentence ? `${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}.` : []));
 }
 
 /** Returns the first part that has ended without a merge, while the mesh waits for a person's decision. */

@@ -15,11 +15,13 @@ interface LostPeer {
 }
 
 /**
- * Whether the PC's cost for today is unknown. The `command` and `acp` executors report no cost, so a total of 0 means
- * nothing for them.
+ * Whether the PC's cost for today is unknown. Subscriptions and the `command` and `acp` executors report no cost, so a total
+ * of 0 means nothing for them.
  */
-export const isCostUnknown = ({ executor, spentTodayUsd }: PeerJson): boolean =>
-  spentTodayUsd === null || (runsCommand(executor) && spentTodayUsd === 0);
+export function isCostUnknown({ agents, executor, spentTodayUsd }: PeerJson): boolean {
+  const hasOnlySubscriptions = agents.length > 0 && agents.every(({ paidBy }) => paidBy === 'subscription');
+  return spentTodayUsd === null || (spentTodayUsd === 0 && (runsCommand(executor) || hasOnlySubscriptions));
+}
 
 /** As in `1 of 2 slots`. */
 export const slotsText = ({ running, capacity }: PeerJson): string => `${running} of ${pluralize(capacity, 'slot')}`;

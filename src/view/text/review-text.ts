@@ -8,7 +8,8 @@ import { type Head, isBad, removesTests } from '../concerns/head.ts';
 import type { MergeReasonType } from '../merge-reason.ts';
 import type { ChangeSize, PullJson } from '../task-json.ts';
 import { findMergeReason, findOpeningStep, isMerging, type Work } from '../work.ts';
-import { findingText, findUnverifiedReason, notVerifiedText, verdictToneOf } from './checks/verdict-text.ts';
+import { lowerLabelOf } from './checks/headline.ts';
+import { headlineOfHead, verdictToneOf } from './checks/verdict-text.ts';
 import { rowOf } from './merge/merge-table.ts';
 import { polledReasonOf, toLowerLabel } from './merge/merge-text.ts';
 import type { StatusLabel, Tone } from './tone.ts';
@@ -19,8 +20,8 @@ const plain = (text: string): StatusLabel => ({ text, tone: 'plain' });
 const warn = (text: string): StatusLabel => ({ text, tone: 'warn' });
 
 export const proofs: Readonly<Record<Proof, StatusLabel>> = {
-  'fails-without': { text: 'new tests fail on old code', tone: 'good' },
-  'passes-without': warn('its tests pass without the change'),
+  'fails-without': { text: 'new tests need this change', tone: 'good' },
+  'passes-without': warn('no test checks this change'),
   'no-new-tests': plain('no new tests'),
 };
 
@@ -101,10 +102,13 @@ export const isSpecial = ({ tone }: StatusLabel): boolean => toneRanks[tone] < t
 
 function listResultFacts(head: Head, work: Work, hasConflict: boolean): readonly Fact[] {
   if (head.verdict !== 'passed' || isBad(head)) {
-    const text = findingText(head);
-    const reason =
-      text === notVerifiedText ? findUnverifiedReason(head) : head.wait && removesTests(head) && 'removes tests';
-    return [{ text, tone: verdictToneOf(work) }, reason ? plain(reason) : null];
+    const headline = headlineOfHead(head);
+    const tone = verdictToneOf(work);
+    return [
+      { text: lowerLabelOf(headline), tone },
+      { text: headline.fact, tone },
+      head.wait && removesTests(head) && plain('removes tests'),
+    ];
   }
   if (!head.isOld) return [{ text: 'verified', tone: 'good' }];
   // A conflict already says that the base branch has moved.

@@ -17,8 +17,9 @@ import { isInParts } from '../parts.ts';
 import { shownResultOf } from '../report/shown-result.ts';
 import { type Attempt, hasMovedWork, isAboutBusyRefusal, ordinalOf, wasRefusedBeforeStart } from '../task/attempts.ts';
 import type { PullJson, TaskJson } from '../task-json.ts';
+import { headlineOfResult, headlineText } from './checks/headline.ts';
 import { borrowedCommandText, onPcText } from './checks/settings-text.ts';
-import { allowHostsText, hasWayOut, testProblemText, wayOutText } from './checks/test-problem-text.ts';
+import { allowHostsText, hasWayOut, wayOutText } from './checks/test-problem-text.ts';
 import { awaitedPcsText } from './checks/wait-text.ts';
 import { mergeWaitText } from './merge/merge-text.ts';
 import { needsPermission, permissionHint, permissionReason } from './permission-text.ts';
@@ -217,13 +218,9 @@ export function resultText(task: TaskJson, { omitsMergeWait = false } = {}): str
   if (result === null) return '-';
   if (result.nothingToDo)
     return task.afterParts ? 'done: its parts are merged, and the last agent found nothing missing' : 'nothing to do';
-  const { pullRequest, branch, branchState, verified, testProblem, secondLook } = result;
+  const { pullRequest, branch, branchState, verified, secondLook } = result;
   if (branchState !== undefined) return `branch ${branch} (${branchState})`;
-  const checksFailText = `not ready: its checks fail (see \`peer logs ${referenceOf(task)}\`)`;
-  const notPassedText = verified === null ? unverifiedText(result) : checksFailText;
-  const wayOut = testProblem === undefined ? '' : describeWayOut(task, testProblem);
-  const problemText = testProblem && `not verified: ${describeProblem(result, testProblem)}${wayOut}`;
-  const testsSuffix = verified === true ? '' : `, ${problemText ?? notPassedText}`;
+  const testsSuffix = verified === true ? '' : `, ${describeChecks(task, result)}`;
   const reviewSuffix = secondLook === undefined ? '' : `, ${agentReviewText(secondLook)}`;
   const lossSuffix = attempts.some(({ lostSession }) => lostSession)
     ? ', the conversation was lost and the agent started a new one'
@@ -234,19 +231,18 @@ export function resultText(task: TaskJson, { omitsMergeWait = false } = {}): str
   return `${pullRequest.url}${statusText === '' ? '' : ` (${statusText})`}${suffix}`;
 }
 
-type Result = Pick<NonNullable<TaskJson['result']>, 'untestedFile' | 'removedTests' | 'checks'>;
+type Result = NonNullable<TaskJson['result']>;
 
-/** "Not tested" means that no tests have run. */
-export const unverifiedWord = ({ untestedFile, removedTests, checks }: Result): string =>
-  untestedFile || removedTests || checks?.some(({ tests }) => tests) ? 'not verified' : 'not tested';
+function describeChecks(task: TaskJson, result: Result): string {
+  const { testProblem } = result;
+  const headline = headlineOfResult({ ...result, ...result.details });
+  if (headline.state === 'failed') return `${headlineText(headline)} (see \`peer logs ${referenceOf(task)}\`)`;
+  if (testProblem?.code === awaitsAuthorCode)
+    return headlineText({ ...headline, fact: describeWait(result, testProblem) });
+  return headlineText(headline) + (testProblem ? describeWayOut(task, testProblem) : '');
+}
 
-export const untestedText = (path: string): string => `the tests pass, but none were found for ${inlineCode(path)}`;
-
-const unverifiedText = (result: Result): string =>
-  result.untestedFile === undefined ? unverifiedWord(result) : `not verified: ${untestedText(result.untestedFile)}`;
-
-function describeProblem({ details, pullRequest }: NonNullable<TaskJson['result']>, problem: TestProblem): string {
-  if (problem.code !== awaitsAuthorCode) return testProblemText(problem);
+function describeWait({ details, pullRequest }: Result, problem: TestProblem): string {
   const [authors, command] = [awaitedPcsText(details?.settings ?? {}), inlineCode(problem.subject, 250)];
   const isOpen = (pullRequest?.state ?? 'open') === 'open';
   return isOpen ? `it waits for ${authors} to run ${command}` : `${authors} had not run ${command}`;
@@ -256,8 +252,6 @@ function describeProblem({ details, pullRequest }: NonNullable<TaskJson['result'
 function describeWayOut(task: TaskJson, problem: TestProblem): string {
   const { repository, result } = task;
   const notes = shownResultOf(task)?.settings ?? {};
-  // The report has that advice in a row of its own.
-  if (problem.code === awaitsAuthorCode) return '';
   if (result?.isFromUnfitPc)
     return `; the checks pass on another PC: when that PC is free, run \`peer retry ${referenceOf(task)}\``;
   const host = problem.code === 'blocked-host' ? problem.subject : result?.blockedHost;

@@ -103,7 +103,7 @@ function formatResult(work: Work): string {
   const { head, pull, current, failures, waitsFor } = work;
   const reference = referenceOf(work);
   const isDone = isEnded(current) && failures.length === 0 && waitsFor !== 'request' && !awaitsOtherPc(work);
-  const state = isDone ? 'is done' : 'has pushed changes';
+  const state = isDone ? 'has a result' : 'has pushed changes';
   const problem =
     head && needsFix(work)
       ? `, but ${removesTests(head) ? 'the change removes tests' : 'the checks fail'}`
@@ -111,7 +111,7 @@ function formatResult(work: Work): string {
   return [
     `${state}${problem || ''}: ${reference}`,
     head?.verdict === 'unchecked' && 'The latest commit has not been tested by issue-mesh.',
-    awaitsOtherPc(work) && 'The latest commit is not verified, because another PC has not tested it yet.',
+    awaitsOtherPc(work) && 'Another PC must still test the latest commit.',
     pull?.requestWaiting && 'A requested change is waiting for an agent.',
     waitsFor === 'review' && pull && formatMergeWait(pull),
     pull?.stopped && `The work on ${reference} was stopped. To continue it, comment \`/peer\` or re-add the label.`,
@@ -161,10 +161,10 @@ function formatLastActions(task: TaskJson): string {
   return `\n\nThe agent’s last actions:\n\n${items.join('\n')}${advice}`;
 }
 
-const formatProposal = ({ parts }: TaskJson): string =>
+const formatProposal = ({ parts, costUsd }: TaskJson): string =>
   parts === undefined
     ? ''
-    : `\n\n${describeProposal(parts)
+    : `\n\n${describeProposal(parts, costUsd)
         .map((sentence) => `- ${sentence.replaceAll('$', '\\$')}`)
         .join('\n')}`;
 

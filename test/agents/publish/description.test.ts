@@ -175,7 +175,7 @@ describe('a follow-up', () => {
       '# Show the cart\n\nIt is blue.\n\n![Cart](cart.png)\n',
     );
     expect(pull().title).toBe('Show the basket');
-    expect(pull().body).toMatch(/-->\n\n!\[New\]\(\S+pictures\/1\)\n\n<!--.*Not verified.*Made by/s);
+    expect(pull().body).toMatch(/-->\n\n!\[New\]\(\S+pictures\/1\)\n\n<!--.*No tests.*Made by/s);
     expect([pc.forge.pushes.length, pc.forge.uploads.length]).toEqual([1, 1]);
   });
 

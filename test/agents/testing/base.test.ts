@@ -33,7 +33,7 @@ describe('tests that fail without the change too', () => {
       testProblem: { code: 'fails-on-base', subject: 'make test' },
     });
     expect(runsIn(await log())).toBe(1);
-    expect(body()).toContain('Not verified: `make test` fails without the change too.');
+    expect(body()).toContain('No new failures: 1 test fails on the base commit too.');
   });
 
   test('do not hide a test that the change breaks', async () => {
@@ -108,7 +108,7 @@ describe('a broken change', () => {
     expect(await start({ executor: does('echo "syntax error" > count.rb') }).published()).not.toHaveProperty(
       'verified',
     );
-    expect(body()).toContain('Not verified: the tests pass, but no tests were found for `count.rb`.');
+    expect(body()).toContain('Partly tested: the tests pass, but no tests were found for `count.rb`.');
   });
 
   test('is found by installing again if a manifest has changed', async () => {

@@ -36,7 +36,9 @@ describe('a PC that lacks what the tests need', () => {
     pc.personPushes({ 'pytest.ini': '' });
     const { reports, published } = start({ executor });
     await published();
-    expect(pc.forge.pulls).toMatchObject([{ isDraft: false, body: expect.stringMatching(/Not verified: .*`pytest`/) }]);
+    expect(pc.forge.pulls).toMatchObject([
+      { isDraft: false, body: expect.stringMatching(/No test result: .*`pytest`/) },
+    ]);
     expect(await reports.wait('done')).toMatchObject({ cannotTest: { code: 'cannot-test', command: 'pytest' } });
   });
 

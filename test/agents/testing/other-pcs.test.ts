@@ -110,7 +110,7 @@ describe("another PC's test command", () => {
     expect(log).toMatch(
       /the test command of desktop, gave no result on laptop, because `only-on-desktop` is missing there\..*Switch on or resume desktop\..*`peer retry` for this task.*`peer remove desktop`.*`peer config set verify COMMAND --repo \S+` on laptop/s,
     );
-    expect(body).toContain('Not verified: it waits for another PC to run `only-on-desktop --all`.');
+    expect(body).toContain('Not tested yet: it waits for another PC to run `only-on-desktop --all`.');
     expect(body?.replaceAll('only-on-desktop', '')).not.toMatch(/desktop|laptop|fail/i);
   });
 

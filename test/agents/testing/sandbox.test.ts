@@ -69,7 +69,7 @@ describe.skipIf(reason !== null)('tests in a sandbox', () => {
     pc.personPushes(testedBy(`echo ok 1; node -e 'fetch("https://api.firm.test")' || echo not ok 2 - rates; exit 1`));
     expect(await work()).toMatchObject({ runs: 1, verified: false, testProblem: { code: 'blocked-host' } });
     expect(pc.forge.pulls[0]).toMatchObject({ isDraft: false, body: expect.stringContaining('this change: `rates`.') });
-    expect(pc.forge.pulls[0]?.body).toContain('no new failures, but 1 test fails on the base commit too.');
+    expect(pc.forge.pulls[0]?.body).toContain('No new failures: 1 test fails on the base commit too');
   });
 
   describe("of another PC's command that calls a blocked host", () => {

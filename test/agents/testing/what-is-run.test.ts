@@ -74,7 +74,7 @@ describe('the test command', () => {
       const commands = 'off' in set ? { [pc.origin]: false as const } : {};
       const { job, published } = start({ executor: 'echo b > b.txt', settings: { commands } });
       expect(await published()).not.toHaveProperty('verified');
-      expect(pc.forge.pulls).toMatchObject([{ isDraft: false, body: expect.stringMatching(/Not verified: /) }]);
+      expect(pc.forge.pulls).toMatchObject([{ isDraft: false, body: expect.stringMatching(/No test(?:s| result): /) }]);
       expect(pc.forge.pulls[0]?.body).toMatch(said);
       expect(pc.trailerOf(job.task, verifyTrailer)).toBe('');
     } finally {

@@ -174,7 +174,7 @@ const cases: Readonly<Partial<Record<MergeReasonType, Case>>> = {
   'newer-comment': [{ posts: [post('Do not merge this.')] }, { prints: '| Do not merge this.' }],
   'newer-stop': [{ posts: [post('/peer stop'), post('/peer', 4, { id: 6 })] }, { prints: '| /peer stop' }],
   'bot-findings': [{ botFindings: [finding] }, { prints: 'This charges twice.' }],
-  'unapproved-untested': [{ polled: { head: commit(2) } }, { prints: 'not checked by the mesh' }],
+  'unapproved-untested': [{ polled: { head: commit(2) } }, { prints: 'not checked: the mesh has not tested' }],
   'unapproved-old-result': [{ polled: { base: 'another' } }, { prints: 'checked with an older base' }],
   'newer-request': polled('newer-request', 'has cancelled the approval'),
   'bot-review': polled('bot-review', 'acted on a bot’s review'),
@@ -218,7 +218,7 @@ test.each(overridable)('an approval can override %s, so that is printed, or `m` 
 test.each<[string, Situation]>([
   ['its checks fail', { result: { verified: false } }],
   [
-    'with and without the change',
+    'fails without the change too',
     { ...draft, result: { ...oldFailure, checks: [], testProblem: { code: 'not-comparable', subject: 'a' } } },
   ],
   ['CI fails', { polled: { mergeReason: 'check-failed' } }],

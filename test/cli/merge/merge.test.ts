@@ -181,7 +181,7 @@ describe('approves nothing', () => {
     [
       'a push',
       ({ branch }) => push(branch, { 'b.txt': 'b' }),
-      'the pull request has a new commit.*\\+b\\n.*not checked by the mesh',
+      'the pull request has a new commit.*\\+b\\n.*not checked: the mesh has not tested',
     ],
     ['a comment', ({ number }) => setup.github.comment(number, 'anna', 'Wait.'), 'anna on the pull request.*\\| Wait'],
     ['a comment on the issue', () => setup.github.comment(1, 'anna', 'Wait.'), 'anna on issue #1.*\\| Wait'],

@@ -363,8 +363,10 @@ describe('a task whose work has more steps', () => {
   it('gives the verdict of the head, not that of its own commit', () => {
     expect(shown(draft({ head: commit(1) }))).toContain('not ready');
     const fixed = shown(draft({ head: commit(2) }), followUp('review:9', 2, pushed(2, true)));
-    expect(fixed).toMatch(/^head +2222222222: its checks pass$.*^result +\S+pull\/2$/ms);
-    expect(shown(draft({ head: commit(7) }))).toMatch(/^head +7777777777: not checked by the mesh$/m);
+    expect(fixed).toMatch(/^head +2222222222: verified: its checks pass$.*^result +\S+pull\/2$/ms);
+    expect(shown(draft({ head: commit(7) }))).toMatch(
+      /^head +7777777777: not checked: the mesh has not tested this commit$/m,
+    );
     expect(describeTasks([draft({ head: commit(7) })], nameOf, 0)).toContain('done, has newer commits');
   });
 
@@ -396,7 +398,7 @@ describe('a task whose work has more steps', () => {
 
   it('points to the step that the work is at', () => {
     const fix = followUp('review:9', 2, pushed(2, false));
-    const latest = `^latest +its checks fail · .*see \`peer task ${fix.id.slice(0, 8)}\`$`;
+    const latest = `^latest +not ready: its checks fail · .*see \`peer task ${fix.id.slice(0, 8)}\`$`;
     expect(shown(draft({ head: commit(2) }), fix)).toMatch(new RegExp(latest, 'm'));
   });
 

@@ -55,8 +55,8 @@ describe('the list of tasks', () => {
     const tasks = [done(true), done(undefined, 'acme/app#7')].map((view) => taskJson(view));
     const [first, ...others] = tasks.map((task) => ({ ...task, retriedAs: null }));
     const text = describeTasks([{ ...first, retriedAs: first?.id } as TaskJson, ...others], () => 'desktop', 5_000, 80);
-    expect(text).toMatch(/ done +desktop .* shop#7 The checkout.*\n +PR #101, continued as\n +[0-9a-f]{8}$/m);
-    expect(text).toMatch(/ done, not tested +desktop .* app#7 The checkout.*\n +PR #101$/m);
+    expect(text).toMatch(/ done +desktop .* shop#7 The checkout.*\n +PR #101, continued as\s+[0-9a-f]{8}$/m);
+    expect(text).toMatch(/ done, no tests +desktop .* app#7 The checkout.*\n +PR #101$/m);
   });
 
   it('is not shortened without a terminal', () => {
@@ -65,8 +65,8 @@ describe('the list of tasks', () => {
 
   it.each([
     [true, / done +desktop/],
-    [false, / draft: checks fail +desktop/],
-    [undefined, / done, not tested +desktop/],
+    [false, / draft: not ready +desktop/],
+    [undefined, / done, no tests +desktop/],
   ])('says whether a result was tested (%s)', (verified, line) => {
     expect(listed(null, done(verified))[1]).toMatch(line);
   });
@@ -74,7 +74,7 @@ describe('the list of tasks', () => {
   it('does not call a branch without a pull request a draft', () => {
     const result = { branch: 'peer/issue-7', commit: null, pullRequest: null, verified: false };
     const onBranch = makeView(title, { state: endedAs({ type: 'done', result }) });
-    expect(listed(null, onBranch)[1]).toMatch(/ done, checks fail +desktop/);
+    expect(listed(null, onBranch)[1]).toMatch(/ done, not ready +desktop/);
   });
 
   it('names the repository if the issues are from several', () => {

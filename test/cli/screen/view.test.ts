@@ -88,9 +88,7 @@ it('"Needs you" keeps the reason at 80×24', () => {
   const testProblem = { code: 'not-comparable', subject: 'npm test' };
   const task = step('請求書の合計が一円ずれる問題を修正する', 1, { state, result: { ...result, testProblem } });
   const text = textOf({ ...statusJson(new FakeService()), tasks: [task] }, 80);
-  expect(text).toMatch(
-    /Needs you 1 · run `peer inbox` *\n.*請求書.* PR #1234 · its checks fail, with and without the change/,
-  );
+  expect(text).toMatch(/Needs you 1 · run `peer inbox` *\n.*請求書.* PR #1234 · checks already fail/);
 });
 
 it('a waiting task shows its specialty and an unusual priority at 80×24', () => {
@@ -451,11 +449,11 @@ it.each([80, 160])('at %i columns the title gives way to the state', (columns) =
     result,
   } as TaskJson);
   const lines = renderScreen(stateOf({ ...statusJson(new FakeService()), tasks: [task] }, columns, 24)).map(plainText);
-  expect(lines.join('\n')).toMatch(/Fix the greeting.*… +its checks fail *(?:│|$)/m);
+  expect(lines.join('\n')).toMatch(/Fix the greeting.*… +not ready(?: · its checks fail)? *(?:│|$)/m);
 });
 
 it.each([
-  [110, 'new tests fail on old code'],
+  [110, 'new tests need this change'],
   [80, 'verified'],
 ])('at %i columns a row to review ends after a whole fact, and the waiting issues are counted', (columns, end) => {
   const { state, result } = pushed(1, true, { size: { additions: 912, deletions: 340 }, checks: 'passed' });

@@ -71,7 +71,7 @@ describe('following a task', () => {
     expect(world.stdout.map((line) => line.replace(/^\d\d:\d\d:\d\d/, 'TIME'))).toEqual([
       'TIME  attempt 1 on beta: no other PC offered to take the task; alpha is busy',
       'TIME  beta: working',
-      'done: branch peer/task-1, not tested; see it with `git -C /repos/greeting show peer/task-1`',
+      'done: branch peer/task-1, no tests: no test or other check has passed; see it with `git -C /repos/greeting show peer/task-1`',
     ]);
     expect(world.code).toBe(0);
   });
@@ -145,7 +145,10 @@ describe('following a task', () => {
       ].join('\n'),
       'HH:MM:SS  attempt 2 on alpha',
       expect.stringMatching(/^HH:MM:SS {2}attempt 1 on beta: /),
-      ['done: branch peer/task-1, not tested; see it with', '  `git -C /repos/greeting show peer/task-1`'].join('\n'),
+      [
+        'done: branch peer/task-1, no tests: no test or other check has passed; see it with',
+        '  `git -C /repos/greeting show peer/task-1`',
+      ].join('\n'),
     ]);
   });
 
@@ -198,7 +201,7 @@ describe('following a task', () => {
     const state = endAttempt(assigned.state, { type: 'done', result: { ...result, verified: true } }, wallMs(2));
     service.change({ ...view, state });
     await follow(world.context(), client, view.task.id, false);
-    expect(world.stdout.slice(-2)).toEqual(['verified: the checks pass', expect.stringMatching(/^done: /)]);
+    expect(world.stdout.slice(-2)).toEqual(['verified: its checks pass', expect.stringMatching(/^done: /)]);
   });
 
   it('continues with the original of a duplicate task, once that is known here', async () => {
@@ -375,7 +378,7 @@ describe('the outcome of `peer submit`', () => {
     const reply = { type: 'existing', ended: true, task: view.task.id, view: ended } as const;
     expect(printSubmission(world.context(), reply, { follow: true })).toBeNull();
     expect(world.stdout).toEqual([
-      `task ${ended.id.slice(0, 8)} has already ended. To start a new task, add --again.\ndone: branch peer/task-1, not tested; see it with \`git -C /repos/greeting show peer/task-1\``,
+      `task ${ended.id.slice(0, 8)} has already ended. To start a new task, add --again.\ndone: branch peer/task-1, no tests: no test or other check has passed; see it with \`git -C /repos/greeting show peer/task-1\``,
     ]);
     expect([world.code, world.stderr]).toEqual([0, []]);
   });

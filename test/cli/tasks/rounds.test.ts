@@ -253,7 +253,7 @@ describe('a question that was answered', () => {
 
   beforeEach(() => service.change({ ...first, state: endAttempt(assigned, asking, wallMs(2)) }));
 
-  it('`peer answer` explains the new id and the branch name', async () => {
+  it('`peer answer` prints the new id, and says nothing about rounds', async () => {
     service.views.delete(second.task.id);
     service.reply = () => {
       service.change(second);
@@ -265,20 +265,7 @@ describe('a question that was answered', () => {
     ]);
     expect(world.stdout).toEqual([next]);
     expect(world.stderr[0]).toMatch(/^answered: Fix the greeting/);
-    expect(world.stderr.at(-1)).toBe(
-      `note: an answer starts a new task with its own ID, and the new task continues the work of task ${old}. This is round 2 of the work, so the name of a new branch will end in -2.`,
-    );
-  });
-
-  it('`peer answer` names no branch if the answer starts the parts of a plan', async () => {
-    const ordered = makeView('Fix the greeting', {}, { round: 2, order: 'approve' });
-    service.views.delete(second.task.id);
-    service.reply = () => {
-      service.change(ordered);
-      return { type: 'submitted', task: ordered.task.id };
-    };
-    expect(await world.run(['answer', old, 'Yes.'])).toBe(0);
-    expect(world.stderr.at(-1)).toMatch(new RegExp(`continues the work of task ${old}\\.$`));
+    expect(world.stderr.join('\n')).not.toMatch(/round|note:/);
   });
 
   it('a second answer reaches the agent that works with the first', async () => {

@@ -12,7 +12,7 @@ const issueCount = process.env.BAD_DAY_SEEDS === undefined ? 4 : 10;
 /** All that the mesh has to say on such a day. */
 const trueTexts = new RegExp(
   [
-    /^<!-- issue-mesh:progress -->\n\*\*issue-mesh\*\* (?:is looking for a PC|is done)/.source,
+    /^<!-- issue-mesh:progress -->\n\*\*issue-mesh\*\* (?:is looking for a PC|is done|has a result)/.source,
     /the reviewer who requested changes must approve/.source,
   ].join('|'),
 );

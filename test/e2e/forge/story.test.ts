@@ -153,7 +153,7 @@ it('a blocked issue becomes a merged pull request, and its agent hears the corre
 
   await waitFor(
     'the issue shows the result',
-    () => said(issue)[0]?.includes(`is done: #${number}`),
+    () => said(issue)[0]?.includes(`has a result: #${number}`),
     () => said(issue),
   );
   expect(said(issue)).toEqual([expect.stringMatching(/^mesh-bot: /), 'acme: /peer use French']);

@@ -11,7 +11,7 @@ import { TerminalRun } from '../../support/system/terminal.ts';
 import { patientMs, waitFor } from '../../support/wait.ts';
 import { AuthorScene, type Change } from './absent-author.ts';
 
-const waiting = 'draft, Not verified: it waits';
+const waiting = 'draft, Not tested yet';
 const browserPath = browserIn(process.env.PATH);
 
 /** Returns the text of the web page's list, and that of one result. */
@@ -140,7 +140,7 @@ describe.skipIf(lacksGitea)(onGitea('work for a test command whose PC is off'), 
     await scene.repository.comment(change.pull, '/peer retry');
 
     await scene.reaches(change, 'ready, Verified');
-    expect((await scene.repository.pull(change.pull)).body).not.toContain('Not verified');
+    expect((await scene.repository.pull(change.pull)).body).not.toContain('fails without the change too');
   });
 
   it('is retried on that PC if it is on, and otherwise on any PC, without an agent', async () => {

@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect } from 'vitest';
+import { headlines } from '../../../src/view/text/checks/headline.ts';
 import { piecesOfWork, type Work, workWithStep } from '../../../src/view/work.ts';
 import { GiteaRepository } from '../../support/gitea/repository.ts';
 import type { Gitea } from '../../support/gitea/server.ts';
@@ -24,6 +25,10 @@ export interface Change {
 }
 
 /** A mesh on Gitea whose first PC, `desktop`, has a test command that no other PC can run. */
+/** Released versions have written "Not verified" for several states. */
+const labels = [...Object.values(headlines).map(({ label }) => label), 'Not verified: it waits', 'Not verified'];
+const labelPattern = new RegExp(labels.join('|'));
+
 export class AuthorScene implements AsyncDisposable {
   readonly mesh: Mesh;
   readonly repository: GiteaRepository;
@@ -90,7 +95,7 @@ export class AuthorScene implements AsyncDisposable {
   /** Gitea's own state, as `merged`, `draft` or `ready`, and the first words of the result in the description. */
   async stateOf({ pull }: Change): Promise<string> {
     const { merged, draft, body } = await this.repository.pull(pull);
-    return `${merged ? 'merged' : draft ? 'draft' : 'ready'}, ${/Verified|Not verified: it waits|Not verified|Not ready/.exec(body)}`;
+    return `${merged ? 'merged' : draft ? 'draft' : 'ready'}, ${labelPattern.exec(body)}`;
   }
 
   async reaches(change: Change, state: string): Promise<void> {

@@ -240,7 +240,7 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
     const attempts = other.attempts.map((attempt) => ({ ...attempt, onlyWorkflows: true as const }));
     const withheld: TaskJson = { ...other, state: 'failed', status: 'failed', result: null, attempts };
     const page = await signInWith(context, [draft, withheld], '--write');
-    expect(await page.getByRole('link', { name: 'Remove it' }).innerText()).toContain('Not verified');
+    expect(await page.getByRole('link', { name: 'Remove it' }).innerText()).toContain('Removes tests');
     await page.getByRole('link', { name: 'Remove it' }).click();
     await page.getByRole('heading', { name: 'Remove it' }).waitFor();
     expect(await page.getByRole('main').innerText()).not.toContain('must be ready for review');

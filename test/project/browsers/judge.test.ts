@@ -105,7 +105,9 @@ test.each([
 describe('the result', () => {
   test('names the browser whose download has failed, and asks another PC', async () => {
     const { text, moves, whyUnable } = await judgeRuns(without(old), without(old));
-    expect(text).toMatch(/^Verified\. The checks ran without Chromium \(its download has failed\)\./);
+    expect(text).toMatch(
+      /^Verified: its tests pass[^.]*\. The checks ran without Chromium \(its download has failed\)\./,
+    );
     expect(text).toContain('- `playwright install chromium`: fails without the change too, and a download has failed');
     expect(moves).toEqual(['pages', 'playwright install chromium']);
     expect(whyUnable).toEqual([]);

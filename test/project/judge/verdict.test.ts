@@ -5,6 +5,10 @@ import type { Pipeline } from '../../../src/project/pipeline.ts';
 import { findCheckEdits } from '../../../src/project/read/test-edits.ts';
 import type { Results } from '../../../src/project/results.ts';
 import { commitIdSchema } from '../../../src/protocol/values/ids.ts';
+import { headlines } from '../../../src/view/text/checks/headline.ts';
+import { headlineOfHead } from '../../../src/view/text/checks/verdict-text.ts';
+import { piecesOfWork } from '../../../src/view/work.ts';
+import { finishedWith } from '../../view/results.ts';
 import { listCases, type RepositoryCase, readCase } from '../cases.ts';
 import { type Endings, toJobResult } from '../endings.ts';
 import { describeSuiteRuns, readPlanInput, simulate } from '../plan/simulate.ts';
@@ -38,6 +42,10 @@ test.each(listCases<VerdictCase>(import.meta.dirname))('$name', async ({ name, i
   const base = { branch: 'main', commit: commitIdSchema.parse('b'.repeat(40)) };
   const repository = { type: 'github', owner: 'acme', name: 'widgets' } as const;
   const text = formatVerdictSection({ ...verdict, base }, 'c'.repeat(40), repository);
+  // Another PC has only the packed result, and must show the same headline.
+  const [{ head } = expect.unreachable()] = piecesOfWork([finishedWith(verdict)]);
+  const { label } = headlines[headlineOfHead(head ?? expect.unreachable()).state];
+  expect(text).toMatch(new RegExp(`^(\\*\\*)?${label}: `, 'm'));
   const planCase = { onStart: {}, ...input };
   const runs = describeSuiteRuns(simulate(await readPlanInput(planCase), planCase));
   const title = `${verdict.type} ${verdict.problem?.code ?? ''}`.trim();

@@ -49,7 +49,7 @@ test.each([true, false])(
   (isVerified) => {
     const checks = unpackChecks({ checks: [packCheck('npm test', isVerified ? 'passed' : 'failed')] });
     const text = formatCheckTable({ checks, oldTests: 'pass', hasEmptyDatabase: true }, isVerified);
-    expect(text).toMatch(/empty database.*<details>.*No old test/s);
+    expect(text).toMatch(/empty database.*<details>.*breaks no old test/s);
     expect(text.match(/\| check \| result \|/g)).toHaveLength(1);
   },
 );

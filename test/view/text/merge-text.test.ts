@@ -94,7 +94,7 @@ test('a reason that only a newer PC knows is read by its released value', () => 
 test.each<Partial<PullJson>>([{}, { merge: 'person' }])('a base branch that has moved leaves it ready: %o', (pull) => {
   const task = step('Fix it', 1, checked({}, { ...pull, base: 'b' }));
   expect(headingOf(task)).toBe('done');
-  expect(stateTexts(workOf(task), () => 'pc', 0)).toContain('its checks pass (checked with an older base)');
+  expect(stateTexts(workOf(task), () => 'pc', 0)).toContain('verified: its checks pass (checked with an older base)');
 });
 
 test('a pull request that the mesh no longer follows says so', () => {
@@ -115,7 +115,7 @@ test('a recheck renews the verdict, and never speaks for the work', () => {
 test('`peer task` is headed with the state of the work, whichever step it shows', () => {
   expect(headingOf(first, recheck(2, checked({ verified: false })))).toBe('not ready: its checks fail');
   const removal = checked({ checks: [{ command: 'npm test', result: 'removed', reason: null }] });
-  expect(headingOf(step('Fix it', 1, removal))).toBe('not verified: it removes tests');
+  expect(headingOf(step('Fix it', 1, removal))).toBe('removes tests: fewer tests pass than before');
   expect(
     headingOf(followUp('review:1', 2, { state: 'cancelled' }), step('Fix it', 1, checked({}, { state: 'merged' }))),
   ).toBe('merged');

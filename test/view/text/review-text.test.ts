@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { PullJson, TaskJson } from '../../../src/view/task-json.ts';
-import { fixLabelOf } from '../../../src/view/text/checks/verdict-text.ts';
+import { headlines } from '../../../src/view/text/checks/headline.ts';
+import { fixHeadlineOf } from '../../../src/view/text/checks/verdict-text.ts';
 import { workLabel } from '../../../src/view/text/status-label.ts';
 import { piecesOfWork } from '../../../src/view/work.ts';
 import { commit, followUp, pushed, step } from '../steps.ts';
@@ -18,29 +19,25 @@ const rowOf = (...steps: TaskJson[]): string =>
 const blocked: Findings = { verified: false, testProblem: { code: 'blocked-host', subject: 'api.test' } };
 
 test.each<[Findings, Partial<PullJson>, string]>([
-  [{ proof: 'fails-without' }, {}, 'SIZE · verified · new tests fail on old code'],
-  [
-    { proof: 'passes-without' },
-    { checks: 'passed' },
-    'its tests pass without the change · SIZE · verified · CI passed',
-  ],
+  [{ proof: 'fails-without' }, {}, 'SIZE · verified · new tests need this change'],
+  [{ proof: 'passes-without' }, { checks: 'passed' }, 'no test checks this change · SIZE · verified · CI passed'],
   [{ proof: 'no-new-tests' }, { base: 'b', waitsFor: 'a `/peer merge`' }, 'SIZE · base moved · no new tests'],
   [{ oldTests: 'fail' }, { merge: 'expectations' }, 'changes tests · SIZE · verified'],
-  [{ verified: null }, { merge: 'review' }, 'not verified · SIZE'],
+  [{ verified: null }, { merge: 'review' }, 'no tests · no test or other check has passed · SIZE'],
   [{ incomplete: true }, { merge: 'conflict' }, 'conflict · incomplete · SIZE · verified'],
   [
     {},
     { merge: 'rules', review: 'approved', waitsFor: 'a review by @web' },
     'SIZE · verified · approved · needs a review by @web',
   ],
-  [{ proof: 'fails-without' }, { head: commit(2) }, 'not checked by the mesh · SIZE'],
+  [{ proof: 'fails-without' }, { head: commit(2) }, 'not checked · the mesh has not tested this commit · SIZE'],
   [
     {},
     { head: commit(2), merge: 'recheck', mergeReason: 'unapproved-untested', waitsFor: 'a `/peer merge`' },
-    'not checked by the mesh · SIZE · comment `/peer merge` (or run `peer merge`) to test and merge it',
+    'not checked · the mesh has not tested this commit · SIZE · comment `/peer merge` (or run `peer merge`) to test and merge it',
   ],
-  [{ verified: false }, { merge: 'draft' }, 'its checks fail · SIZE'],
-  [blocked, { merge: 'draft' }, 'not verified · SIZE · the sandbox has blocked `api.test` during the checks'],
+  [{ verified: false }, { merge: 'draft' }, 'not ready · its checks fail · SIZE'],
+  [blocked, { merge: 'draft' }, 'no test result · the sandbox has blocked `api.test` during the checks · SIZE'],
   [
     { details: { notableChanges: { migrations: { first: 'a.sql', count: 1 } } } },
     { checks: 'failed' },
@@ -52,16 +49,16 @@ test.each<[Findings, Partial<PullJson>, string]>([
 
 test.each<[Findings, string]>([
   [{ verified: false }, 'Not ready'],
-  [blocked, 'Not verified'],
+  [blocked, 'No test result'],
 ])('a draft with %o has the word of its pull request: %s', (findings, label) => {
   const [work = expect.unreachable()] = piecesOfWork([step('Fix it', 1, checked(findings, { merge: 'draft' }))]);
-  expect([work.waitsFor, fixLabelOf(work)]).toEqual(['fix', label]);
+  expect([work.waitsFor, headlines[fixHeadlineOf(work).state].label]).toEqual(['fix', label]);
 });
 
 test('a recheck without a proof keeps that of the same commit', () => {
   const recheck = followUp(`recheck:${commit(1)}-b`, 2, checked({ base: 'b', proof: null }));
   expect(rowOf(step('Fix it', 1, checked({ proof: 'fails-without' })), recheck)).toContain(
-    'new tests fail on old code',
+    'new tests need this change',
   );
 });
 

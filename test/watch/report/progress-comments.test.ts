@@ -242,7 +242,7 @@ test('after a network split in which one side finished the task and the other fa
   expect(texts()).toEqual(['failed: see below.']);
   await clock.pass(5_000);
   await left.report(name, [done, failed], nameOf);
-  expect(texts()).toEqual(['is done: branch `peer/issue-7`']);
+  expect(texts()).toEqual(['has a result: branch `peer/issue-7`']);
 });
 
 test('a PC that was just started says nothing about older tasks until the others had time to tell it how they are', async () => {
@@ -254,7 +254,7 @@ test('a PC that was just started says nothing about older tasks until the others
   const restarted = poller(undefined, clock.now());
   const outdated = reported({ name: 'open' }, { stalled: { type: 'unreachable', unreachable: 2, electors: 3 } });
   await restarted.report(name, [outdated], nameOf);
-  expect(texts()).toEqual(['is done: branch `peer/issue-7`']);
+  expect(texts()).toEqual(['has a result: branch `peer/issue-7`']);
   await clock.pass(30_000);
   await restarted.report(name, [outdated], nameOf);
   expect(texts()).toEqual([
@@ -264,7 +264,7 @@ test('a PC that was just started says nothing about older tasks until the others
   await left.report(name, [done], nameOf);
   left.invalidateCache();
   await left.report(name, [done], nameOf);
-  expect(texts()).toEqual(['is done: branch `peer/issue-7`']);
+  expect(texts()).toEqual(['has a result: branch `peer/issue-7`']);
 });
 
 test('a deleted comment comes back with the next change, and a login that may not comment does not retry', async () => {
@@ -277,7 +277,7 @@ test('a deleted comment comes back with the next change, and a login that may no
   await comments.report(name, [working], nameOf);
   expect(texts()).toEqual([]);
   await comments.report(name, [done], nameOf);
-  expect(texts()).toEqual(['is done: branch `peer/issue-7`']);
+  expect(texts()).toEqual(['has a result: branch `peer/issue-7`']);
   const reader = poller('reader-token');
   await reader.report(name, [open], nameOf);
   const requests = setup.github.requests.length;

@@ -59,8 +59,8 @@ test.each<[phase: TaskState['phase'], stalled: TaskView['stalled'], publicText: 
     'has been working on desk since 2026-01-02 03:04 UTC.',
   ],
   [{ name: 'publishing', attempt: 2, worker }, null, 'is publishing the result.', 'is publishing the result on desk.'],
-  [{ name: 'done', result: result() }, null, 'is done: #12'],
-  [{ name: 'done', result: result(false) }, null, 'is done, but the checks fail: #12'],
+  [{ name: 'done', result: result() }, null, 'has a result: #12'],
+  [{ name: 'done', result: result(false) }, null, 'has a result, but the checks fail: #12'],
   [{ name: 'failed', reason: 'no' }, null, 'failed: see below.'],
   [{ name: 'cancelled', reason: 'x', duplicateOf: null }, null, 'stopped: the task was cancelled.'],
 ])('the comment for the phase %j, stalled by %j', (phase, stalled, publicText, privateText = publicText) => {
@@ -113,19 +113,27 @@ test('a change of only workflows waits for a permission, and names the command',
 const conflict = `conflict:${commit(1)}`;
 
 test.each<[string, TaskJson[], string]>([
-  ['a stop', [step('a', 1, pushed(1, true, { stopped: true }))], 'is done: #2\n\nThe work on #2 was stopped. To cont'],
+  [
+    'a stop',
+    [step('a', 1, pushed(1, true, { stopped: true }))],
+    'has a result: #2\n\nThe work on #2 was stopped. To cont',
+  ],
   [
     'a follow-up that fails its checks',
     [step('a', 1, pushed(1, true)), followUp(conflict, 2, pushed(2, false))],
-    'is done, but the checks fail: #2\n\n<sub>',
+    'has a result, but the checks fail: #2\n\n<sub>',
   ],
-  ['a fixed draft', [step('a', 1, pushed(1, false)), followUp(conflict, 2, pushed(2, true))], 'is done: #2\n\n<sub>'],
+  [
+    'a fixed draft',
+    [step('a', 1, pushed(1, false)), followUp(conflict, 2, pushed(2, true))],
+    'has a result: #2\n\n<sub>',
+  ],
   [
     'a person’s push',
     [step('a', 1, pushed(1, false, { head: commit(3) }))],
-    'is done: #2\n\nThe latest commit has not been tested by issue-mesh.',
+    'has a result: #2\n\nThe latest commit has not been tested by issue-mesh.',
   ],
-  ['a failure of CI', [step('a', 1, pushed(1, true, { checks: 'failed' }))], 'is done, but CI fails: #2'],
+  ['a failure of CI', [step('a', 1, pushed(1, true, { checks: 'failed' }))], 'has a result, but CI fails: #2'],
   [
     'a request',
     [step('a', 1, pushed(1, true, { requestWaiting: true }))],

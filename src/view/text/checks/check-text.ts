@@ -22,7 +22,7 @@ const resultTexts: Readonly<Record<string, string>> = {
   'no-tests': 'ran no test',
   passed: 'passes',
   'ci-only': 'only CI can run it',
-  untouched: 'not run, because the change does not touch it',
+  untouched: 'not needed, because the change does not touch it',
   waiting: 'waits for the PC that has this test command',
 } satisfies Record<CheckResult, string>;
 
@@ -38,7 +38,7 @@ export function checkResultText(row: Omit<CheckRow, 'command'>): string {
   const passes = tests === undefined ? text : tests === 1 ? '1 test passes' : `${tests} tests pass`;
   const counts = skipped === undefined ? passes : `${passes}, ${skipped} skipped`;
   if (result === 'passed' && reason === 'own-tests-skipped')
-    return `${counts}, ${skipped ? 'including tests of this change' : 'and tests of this change are deselected'}`;
+    return `${counts}, and some tests of this change have not run`;
   if (result === 'passed') return reason === null ? counts : `${counts}, and some steps are left to CI`;
   if (result === 'removed' && tests !== undefined) return `${text} (${counts})`;
   const reasonText = checkReasonText(row);
@@ -54,11 +54,11 @@ function describeCounts({ passed, failed }: OldFailures): string | null {
   return counts.length === 0 ? null : `${counts.join(', and ')}.`;
 }
 
-/** The headline of a result whose only failures are old ones. */
-export function noNewFailuresText(facts: OldFailures | undefined): string {
+/** Counts the failures of a result that adds none. */
+export function oldFailuresText(facts: OldFailures | undefined): string {
   const count = facts?.failed;
-  if (!count) return 'no new failures, only old ones';
-  return `no new failures, but ${pluralize(count, 'test')} ${count === 1 ? 'fails' : 'fail'} on the base commit too`;
+  if (!count) return 'the failing tests fail on the base commit too';
+  return `${pluralize(count, 'test')} ${count === 1 ? 'fails' : 'fail'} on the base commit too`;
 }
 
 /** Says which tests fail without the change too, in the same sentences wherever they are shown. */
@@ -79,7 +79,7 @@ export function describeOldFailures(facts: OldFailures | undefined): readonly st
 
 const proofTexts: Readonly<Record<Proof, string>> = {
   'fails-without': 'The new tests fail on the old code, and pass on the new.',
-  'passes-without': 'The new or edited tests pass on the old code too.',
+  'passes-without': 'The new or edited tests pass on the old code too, so they do not check this change.',
   'no-new-tests': 'This change adds or changes no test.',
 };
 
@@ -125,7 +125,7 @@ export const passText = (checks: PassFacts = []): string => describePasses(check
 /** A job that already fails on the base commit, or lacks a program, has not passed. */
 function describePasses(checks: PassFacts): string {
   if (checks.some(({ result }) => result === 'fails-on-base' || result === 'not-comparable'))
-    return 'tests pass, and no other check has started to fail';
+    return 'tests pass, and it breaks no other check';
   const unrun = checks.filter(({ result, reason }) => result === 'not-run' && reason === 'missing-program');
   if (unrun.length === 0) return 'checks pass';
   const names = new Set(unrun.flatMap(({ missingProgram }) => (missingProgram ? inlineCode(missingProgram) : [])));
@@ -135,7 +135,7 @@ function describePasses(checks: PassFacts): string {
 
 /** A narrow run says nothing about the other files. A stored result does not tell which run it has had. */
 export const oldTestsPassText = (haveAllRun = false): string =>
-  `No old test ${haveAllRun ? '' : 'in the edited files '}starts to fail on the new code.`;
+  `The change breaks no old test${haveAllRun ? '' : ' in the edited files'}.`;
 
 const maxShownRows = 9;
 

@@ -180,7 +180,7 @@ export const mergeTable: MergeTable = {
   },
   'update-unverified': {
     ...cancelled,
-    label: 'Not verified',
+    label: 'Needs your review',
     text: 'the merge label needs a verified result, so check the update yourself and comment `/peer merge` (or run `peer merge`)',
     needs: () => 'a `/peer merge`, because the update is not verified',
     explain: () =>
@@ -310,7 +310,7 @@ export const mergeTable: MergeTable = {
   },
   'open-objection': {
     ...warning,
-    label: 'Not verified',
+    label: 'Needs a PC',
     text: 'the PC that must test the change is off or has given no result, or that PC or its test command is gone, so get that PC running, or accept the warning with `/peer merge` (or `peer merge`)',
     explain: ({ text }) =>
       `${text} The mesh cannot get a result from that PC now. This warning ends when the checks pass there.`,
@@ -324,7 +324,7 @@ export const mergeTable: MergeTable = {
   },
   'own-tests-skipped': {
     ...warning,
-    label: 'Its tests were skipped',
+    label: 'Tests skipped',
     text: 'the tests of this change were skipped',
     needs: () => 'a run of its skipped tests, or `/peer merge`',
     explain: ({ text }) => text,
@@ -482,7 +482,7 @@ export const mergeTable: MergeTable = {
   'tests-failed': {
     ...repairable,
     wire: 'fix',
-    label: 'Not verified',
+    label: 'Not ready',
     text: 'fix the failing checks, or comment `/peer` to ask an agent for a fix',
     hint: overrulingText,
     inRow: 'no',

@@ -88,7 +88,7 @@ test('a pull request closes its issue, and the agent’s summary triggers nothin
   expect(title).toBe('Fix it, fixes issue #45');
   expect(body.split('\n\n')[0]).toBe('Closes #7.');
   expect(body).toContain('\n\n### Summary by the agent\n\ndone @\u200Beveryone\n\n```\nCloses #\u200B1\n```\n\n');
-  expect(body).toContain('Not verified: there are no tests.');
+  expect(body).toContain('No tests: there are no tests.');
   expect(body.endsWith(`task \`${task.id.slice(0, 8)}\`.`)).toBe(true);
 });
 

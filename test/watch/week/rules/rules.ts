@@ -103,8 +103,9 @@ const noRequestIsLost: Rule = ({ forge, person, heard, tasks }) =>
 
 const headlines = {
   passed: /^Verified/m,
-  failed: /^\*\*Not ready|^Not verified.*fails without/m,
-  unverified: /^Not verified(?!.*fails without)/m,
+  failed: /^\*\*Not ready|^No new failures|^Checks already fail/m,
+  unverified:
+    /^(?:No tests|No test result|Removes tests|Tests skipped|Partly tested|Not tested yet|Fix not confirmed)/m,
   unchecked: /^Not checked: /m,
 };
 

@@ -1,0 +1,99 @@
+/**
+ * One headline for each state of a result. The pull request, the terminal and the page show the same label, then what is known,
+ * and then whose turn it is.
+ */
+import { limitList } from '../../../base/console-text.ts';
+import { inlineCode } from '../../../base/lines.ts';
+import type { OldFailures } from '../../../protocol/result-details.ts';
+import type { ResultFacts } from '../../../protocol/result-facts.ts';
+import { addsNoFailure, classifyResult, hasOldFailures } from '../../../protocol/watching/merging.ts';
+import { joinWords } from '../cause-text.ts';
+import { checkTitle, oldFailuresText, passText } from './check-text.ts';
+import { testProblemText } from './test-problem-text.ts';
+
+/** A verified result has no `turn`: it asks for no more than the usual review, and `--auto-merge` not even for that. */
+export const headlines = {
+  passed: { label: 'Verified', turn: null },
+  failed: { label: 'Not ready', turn: 'Ask the agent for a fix, or fix the branch yourself.' },
+  'old-failures': { label: 'No new failures', turn: 'You decide whether to merge beside the old failures.' },
+  'red-base': { label: 'Checks already fail', turn: 'Fix the old failure first, or check the change yourself.' },
+  removed: { label: 'Removes tests', turn: 'You decide whether these tests may go.' },
+  skipped: { label: 'Tests skipped', turn: 'Run the skipped tests yourself before you merge the change.' },
+  waiting: { label: 'Not tested yet', turn: 'That PC must be on to test the change.' },
+  unconfirmed: { label: 'Fix not confirmed', turn: 'That PC must be on to test the change again.' },
+  'no-result': { label: 'No test result', turn: 'Fix the cause, or check the change yourself before you merge it.' },
+  uncovered: { label: 'Partly tested', turn: 'Check the untested files yourself before you merge the change.' },
+  'no-tests': { label: 'No tests', turn: 'Check the change yourself before you merge it.' },
+  unchecked: { label: 'Not checked', turn: 'Rely on CI, or check the commit yourself.' },
+} as const;
+
+export type ResultState = keyof typeof headlines;
+
+export interface Headline {
+  readonly state: ResultState;
+  /** Follows the label and a colon, as in "its checks pass". */
+  readonly fact: string;
+}
+
+export type HeadlineFacts = Pick<ResultFacts, 'verified' | 'testProblem' | 'checks' | 'untestedFile'> & {
+  readonly oldFailures?: OldFailures | undefined;
+};
+
+export function stateOf(result: HeadlineFacts): ResultState {
+  const type = classifyResult(result);
+  if (type === 'no-tests' && result.untestedFile !== undefined) return 'uncovered';
+  // Tests have passed, but not with the packages of the change, for example.
+  if (type === 'no-tests' && result.checks?.some(({ tests }) => tests)) return 'no-result';
+  if (type !== 'red-base') return type;
+  // Tests that have not started do not fail.
+  if (!hasOldFailures(result)) return 'no-result';
+  const { oldFailures } = result;
+  const hasRunTests = oldFailures === undefined || Boolean(oldFailures.passed || oldFailures.failed);
+  return addsNoFailure(result) && hasRunTests ? 'old-failures' : 'red-base';
+}
+
+const maxNamedChecks = 3;
+
+/** As in "`npm run build` and `lint` pass". Null if no check has passed. */
+export function namePassedChecks({ checks = [] }: HeadlineFacts): string | null {
+  const names = checks.flatMap((check) => (check.result === 'passed' ? inlineCode(checkTitle(check), 60) : []));
+  if (names.length === 0) return null;
+  return `${joinWords(limitList(names, maxNamedChecks), 'and')} ${names.length === 1 ? 'passes' : 'pass'}`;
+}
+
+function describeResult(result: HeadlineFacts, state: ResultState): string {
+  const { checks, oldFailures, testProblem, untestedFile } = result;
+  if (state === 'passed') return `its ${passText(checks)}`;
+  if (state === 'failed') return 'its checks fail';
+  if (state === 'old-failures') return oldFailuresText(oldFailures);
+  if (untestedFile !== undefined) return `the tests pass, but none were found for ${inlineCode(untestedFile)}`;
+  if (state === 'no-tests') {
+    const passes = namePassedChecks(result);
+    return passes === null ? 'no test or other check has passed' : `${passes}, but no test has run`;
+  }
+  if (testProblem) return testProblemText(testProblem);
+  return state === 'removed'
+    ? 'fewer tests pass than before'
+    : 'the tests have not run with the packages of the change';
+}
+
+export function headlineOfResult(result: HeadlineFacts): Headline {
+  const state = stateOf(result);
+  return { state, fact: describeResult(result, state) };
+}
+
+/** Returns the label for the middle of a line. */
+export const lowerLabelOf = ({ state }: Pick<Headline, 'state'>): string => headlines[state].label.toLowerCase();
+
+/** As in "no tests: `npm run build` passes, but no test has run". */
+export const headlineText = (headline: Headline): string => `${lowerLabelOf(headline)}: ${headline.fact}`;
+
+/** Formats the sentence that opens the result on a forge. */
+export function formatHeadline({ state, fact }: Headline): string {
+  const text = `${headlines[state].label}: ${fact}.`;
+  return state === 'failed' ? `**${text}**` : text;
+}
+
+/** A failure that no approval can accept leaves nothing to decide, as if a failed test was removed. */
+export const turnOf = ({ state }: Pick<Headline, 'state'>, needsFix: boolean): string | null =>
+  headlines[needsFix && (state === 'removed' || state === 'old-failures') ? 'failed' : state].turn;
