@@ -6,14 +6,13 @@ import { isLockFile } from '../base/lock-files.ts';
 import type { RouteReply } from '../peer/control/routes.ts';
 import { formatUsd } from '../protocol/values/money.ts';
 import { shortTaskId } from '../protocol/values/short-ids.ts';
-import { isBad } from '../view/concerns/head.ts';
 import { listUnsettledSteps } from '../view/concerns/unsettled-steps.ts';
 import { reportOn } from '../view/report/report.ts';
 import { messageTitles, type ReportRow, withoutRepeatedLabels } from '../view/report/row.ts';
 import { latestShownNumberOf } from '../view/task/attempts.ts';
 import { followUpGoalOf, workTitleOf } from '../view/task/follow-ups.ts';
 import type { PullJson, TaskJson } from '../view/task-json.ts';
-import { verdictText } from '../view/text/checks/verdict-text.ts';
+import { isHeldAsDraft, isOnlyUpToOwner, verdictText } from '../view/text/checks/verdict-text.ts';
 import { describeProposal, findEndedPart, steeringHint } from '../view/text/parts-text.ts';
 import { needsPermission, permissionHint } from '../view/text/permission-text.ts';
 import { adviseOnWait } from '../view/text/placement/wait-reason.ts';
@@ -27,15 +26,7 @@ import {
   stepStatusWord,
   stoppedWorkText,
 } from '../view/text/task-text.ts';
-import {
-  descriptionOf,
-  findMergeReason,
-  findOpeningStep,
-  lastChangeTimeOf,
-  lastMessageOf,
-  summaryOf,
-  type Work,
-} from '../view/work.ts';
+import { descriptionOf, findOpeningStep, lastChangeTimeOf, lastMessageOf, summaryOf, type Work } from '../view/work.ts';
 import { call, canAct } from './api.ts';
 import { Remark, TaskActions } from './forms.tsx';
 import { isWebUrl } from './keys.ts';
@@ -146,9 +137,12 @@ function titleOfChanges({ published, head }: Work, shown: TaskJson): string {
 
 function describeWait(work: Work, pull: PullJson): string {
   const { head } = work;
-  // The mesh has made the draft because of the result, so marking it as ready would not help.
-  const isHeld = head !== null && isBad(head) && findMergeReason(work) === 'draft';
-  return [placeInLineText(work), isHeld ? verdictText(head) : pullStateOrUnknownText(pull)].filter(Boolean).join(' · ');
+  return [
+    placeInLineText(work),
+    head && (isHeldAsDraft(work) || isOnlyUpToOwner(work)) ? verdictText(head) : pullStateOrUnknownText(pull),
+  ]
+    .filter(Boolean)
+    .join(' · ');
 }
 
 /** What people have typed for the work. The status has only the title, because a prompt may be long. */

@@ -190,7 +190,7 @@ export const causeTable: Readonly<Record<CheckProblem['code'], CauseRow>> = {
   'own-tests-skipped': {
     ...ofChange,
     brief: 'it skips tests of the change',
-    problem: (command) => `${command} skips tests of this change, and passes no more tests than without it`,
+    problem: (command) => `${command} skips tests of this change, and the change adds no passing test`,
   },
   // No check has the remaining causes. Whether the work moves depends on the causes of its checks.
   'test-job': {

@@ -66,6 +66,21 @@ test('the evidence names a file that no test covers', () => {
   );
 });
 
+test('a verified result says what it leaves open, and nobody is told to merge before that is checked', () => {
+  const tests = { name: 'npm test', folder: '', result: 'passed', passedCount: 3 } as const;
+  const build = {
+    name: 'npm run build',
+    folder: '',
+    result: 'not-run',
+    cause: { code: 'download', subject: '' },
+  } as const;
+  const unbuilt = finishedWith(createVerdict('passed', { checks: [tests, build] }));
+  expect(describeGroups([unbuilt], nameOf, nowMs, 120)).toContain('`npm run build` not run · verified');
+  expect(describeTask(unbuilt, nameOf, null, [unbuilt])).toContain('its tests pass, but not every check has run');
+  const unproven = finishedWith(createVerdict('passed', { checks: [tests], proof: 'passes-without' }));
+  expect(describeTask(unproven, nameOf, null, [unproven])).toMatch(/^to do +No test shows.*^next +After that, merge/ms);
+});
+
 describe('a morning of 15 results', () => {
   test.each([
     ['80×24 with one scroll', () => `${screenOf(80, 24)}\n${screenOf(80, 24, ['pagedown'])}`],
@@ -163,7 +178,7 @@ describe('a result opens with', () => {
       'The agent’s last message:',
       '| Done!',
       '',
-      'head       1111111111: verified: its checks pass · 212 tests · new tests need this change',
+      'head       1111111111: verified: its checks pass · 212 tests · new tests cover the change',
       'files      cart.js, cart.test.js, and 1 more',
     ]);
     expect(text).not.toMatch(/ATTEMPT|assigned|submitted|specialty/);

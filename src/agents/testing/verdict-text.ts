@@ -298,11 +298,13 @@ function toHeadline(verdict: Verdict, reason: string): Headline {
     verified: toVerifiedFlag(verdict),
     checks: [...toCheckRows(verdict)],
     oldFailures: oldFailuresOf(verdict),
+    proof: verdict.proof ?? null,
     ...(problem && { testProblem: problem }),
     ...(untestedFile && { untestedFile }),
   };
   const { state, fact } = headlineOfResult(facts);
-  if (state === 'passed' || (state === 'old-failures' && problem?.code === 'fails-on-base')) return { state, fact };
+  if (verdict.type === 'passed' || (state === 'old-failures' && problem?.code === 'fails-on-base'))
+    return { state, fact };
   if (state === 'old-failures') return { state, fact: `${fact}, and ${reason}` };
   const passes = state === 'no-tests' && namePassedChecks(facts);
   return { state, fact: passes ? `${reason}. ${passes}` : reason };

@@ -50,7 +50,7 @@ export function describeOldFailures(head: ResultFindings): string {
   const count = names.length + omittedNames;
   const subject = count === 1 ? 'One test fails' : 'Tests fail';
   const list = names.length > 0 ? `: ${formatNames({ names, count })}` : '';
-  const outlook = addsNoFailure(head) ? 'The change adds no failure.' : 'The change may add others.';
+  const outlook = addsNoFailure(head) ? 'The change adds no failure.' : 'The change may add new failures.';
   return `${subject} both with and without this change${list}. ${outlook}`;
 }
 
@@ -92,7 +92,7 @@ export function describeSkippedTests(head: ResultFindings): string {
   const fact = count
     ? `${subject} skipped or deselected than without this change`
     : 'Tests of this change were skipped';
-  return classifyResult(head) === 'skipped' ? `${fact}, and no more tests pass.` : `${fact}.`;
+  return classifyResult(head) === 'skipped' ? `${fact}, and the change adds no passing test.` : `${fact}.`;
 }
 
 export const untestedText = 'The mesh could not run the tests, and no CI has tested the change.';

@@ -6,22 +6,11 @@ import { explainsVerdict, hasConcern, listConcerns } from '../concerns/concerns.
 import { type Head, isBad, settingsNotesOf } from '../concerns/head.ts';
 import type { TaskJson } from '../task-json.ts';
 import { borrowedCommandText, listSettingsTexts } from '../text/checks/settings-text.ts';
-import { turnOfHead, verdictText, verdictToneOf } from '../text/checks/verdict-text.ts';
+import { findOwnersTurn, verdictText, verdictToneOf } from '../text/checks/verdict-text.ts';
 import { listWaitCauses } from '../text/checks/wait-text.ts';
 import { concernLabels, notableChangesOf, proofOf } from '../text/review-text.ts';
-import { isUpForReview } from '../text/status-label.ts';
 import { hasNewerCommits, type PeerNameLookup, splitQuestion, unchangedText } from '../text/task-text.ts';
-import {
-  descriptionOf,
-  findOpeningStep,
-  findRepairState,
-  isMerging,
-  isRepair,
-  lastMessageOf,
-  summaryOf,
-  type Work,
-  withHeadOf,
-} from '../work.ts';
+import { descriptionOf, findOpeningStep, isRepair, lastMessageOf, summaryOf, type Work, withHeadOf } from '../work.ts';
 import { type CheckFacts, isDetail, listCheckRows, listNotableRows, sumUpPassingDetails } from './check-rows.ts';
 import { type ReportRow, rowMakerFor } from './row.ts';
 import { shownResultOf } from './shown-result.ts';
@@ -119,11 +108,10 @@ function listHeadRows(work: Work, head: Head, checks: readonly ReportRow[], fact
   const verdict = [head.commit?.slice(0, 10), verdictText(head)].filter(Boolean).join(': ');
   const text = [verdict, ...(isVerified ? sumUpPassingDetails(facts) : [])].join(' · ');
   const causes = head.wait ? listWaitCauses(settingsNotesOf(head)) : [];
-  const isOwnersTurn = isUpForReview(work) && !isMerging(work) && findRepairState(work) === null;
   return [
     ...evidence('head', text, verdictToneOf(work)).map((row) => (folded.length > 0 ? { ...row, folded } : row)),
     ...causes.flatMap((one) => evidence('cause', one, 'warn')),
-    ...evidence('to do', isOwnersTurn && turnOfHead(head, work.concerns), 'note'),
+    ...evidence('to do', findOwnersTurn(work), 'note'),
     ...checks.filter((row) => !folded.includes(row)),
   ];
 }

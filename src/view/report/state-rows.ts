@@ -8,6 +8,7 @@ import { agentUseOf } from '../costs.ts';
 import { totalCostOf } from '../parts.ts';
 import { currentProgressOf } from '../task/attempts.ts';
 import type { TaskJson } from '../task-json.ts';
+import { isHeldAsDraft, isOnlyUpToOwner } from '../text/checks/verdict-text.ts';
 import { objectionAdviceText, waitAdviceText } from '../text/checks/wait-text.ts';
 import { describeMergeByHand } from '../text/merge/by-hand.ts';
 import { rowOf } from '../text/merge/merge-table.ts';
@@ -61,7 +62,11 @@ export function listStateRows(
     ),
     ...terminal(
       'result',
-      result && resultText({ ...task, result: latestResultOf(task, work) }, { omitsMergeWait: review !== null }),
+      result &&
+        resultText(
+          { ...task, result: latestResultOf(task, work) },
+          { omitsMergeWait: review !== null || (work !== null && isHeldAsDraft(work)) },
+        ),
     ),
     ...state('lines', size && formatSize(size)),
     ...listResolutionRows(task, nowMs),
@@ -111,6 +116,7 @@ function reviewHint({ id }: TaskJson, work: Work | null): string | null {
   if (work.head && awaitsOtherPc(work)) return adviseOnOtherPc(work, work.head, referenceOf(work.current));
   if (work.pull === null)
     return `Review the branch. To merge it, ${describeMergeByHand(work.published ?? work.current)}.`;
+  if (isOnlyUpToOwner(work)) return `After that, merge the pull request, or run \`peer merge ${work.pull.number}\`.`;
   return (
     mergeWaitText(work.pull) ?? (isMerging(work) ? 'The merge is approved.' : 'Review the pull request, and merge it.')
   );

@@ -1,6 +1,8 @@
 /** The row of published work. It holds what helps a reviewer to choose, and no advice that every row would repeat. */
 
 import { sanitizeLine } from '../../base/console-text.ts';
+import { inlineCode } from '../../base/lines.ts';
+import { findCauseRow } from '../../protocol/check-causes.ts';
 import type { Proof } from '../../protocol/checks.ts';
 import type { NotableChanges } from '../../protocol/result-details.ts';
 import type { Concern } from '../concerns/concerns.ts';
@@ -20,8 +22,8 @@ const plain = (text: string): StatusLabel => ({ text, tone: 'plain' });
 const warn = (text: string): StatusLabel => ({ text, tone: 'warn' });
 
 export const proofs: Readonly<Record<Proof, StatusLabel>> = {
-  'fails-without': { text: 'new tests need this change', tone: 'good' },
-  'passes-without': warn('no test checks this change'),
+  'fails-without': { text: 'new tests cover the change', tone: 'good' },
+  'passes-without': warn('new tests miss the change'),
   'no-new-tests': plain('no new tests'),
 };
 
@@ -110,7 +112,12 @@ function listResultFacts(head: Head, work: Work, hasConflict: boolean): readonly
       head.wait && removesTests(head) && plain('removes tests'),
     ];
   }
-  if (!head.isOld) return [{ text: 'verified', tone: 'good' }];
+  // A job for another system or version is missing from every result. A failed download, for example, is news.
+  const unrun = head.checkedBy?.result?.checks?.find(
+    ({ result, reason }) => result === 'not-run' && findCauseRow(reason)?.isShown,
+  );
+  if (!head.isOld)
+    return [unrun && warn(`${inlineCode(unrun.command, 40)} not run`), { text: 'verified', tone: 'good' }];
   // A conflict already says that the base branch has moved.
   return [!isMerging(work) && !hasConflict && plain('base moved')];
 }

@@ -453,7 +453,7 @@ it.each([80, 160])('at %i columns the title gives way to the state', (columns) =
 });
 
 it.each([
-  [110, 'new tests need this change'],
+  [110, 'new tests cover the change'],
   [80, 'verified'],
 ])('at %i columns a row to review ends after a whole fact, and the waiting issues are counted', (columns, end) => {
   const { state, result } = pushed(1, true, { size: { additions: 912, deletions: 340 }, checks: 'passed' });

@@ -19,8 +19,8 @@ const rowOf = (...steps: TaskJson[]): string =>
 const blocked: Findings = { verified: false, testProblem: { code: 'blocked-host', subject: 'api.test' } };
 
 test.each<[Findings, Partial<PullJson>, string]>([
-  [{ proof: 'fails-without' }, {}, 'SIZE · verified · new tests need this change'],
-  [{ proof: 'passes-without' }, { checks: 'passed' }, 'no test checks this change · SIZE · verified · CI passed'],
+  [{ proof: 'fails-without' }, {}, 'SIZE · verified · new tests cover the change'],
+  [{ proof: 'passes-without' }, { checks: 'passed' }, 'new tests miss the change · SIZE · verified · CI passed'],
   [{ proof: 'no-new-tests' }, { base: 'b', waitsFor: 'a `/peer merge`' }, 'SIZE · base moved · no new tests'],
   [{ oldTests: 'fail' }, { merge: 'expectations' }, 'changes tests · SIZE · verified'],
   [{ verified: null }, { merge: 'review' }, 'no tests · no test or other check has passed · SIZE'],
@@ -58,7 +58,7 @@ test.each<[Findings, string]>([
 test('a recheck without a proof keeps that of the same commit', () => {
   const recheck = followUp(`recheck:${commit(1)}-b`, 2, checked({ base: 'b', proof: null }));
   expect(rowOf(step('Fix it', 1, checked({ proof: 'fails-without' })), recheck)).toContain(
-    'new tests need this change',
+    'new tests cover the change',
   );
 });
 

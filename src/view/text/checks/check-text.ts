@@ -127,7 +127,10 @@ function describePasses(checks: PassFacts): string {
   if (checks.some(({ result }) => result === 'fails-on-base' || result === 'not-comparable'))
     return 'tests pass, and it breaks no other check';
   const unrun = checks.filter(({ result, reason }) => result === 'not-run' && reason === 'missing-program');
-  if (unrun.length === 0) return 'checks pass';
+  if (unrun.length === 0)
+    return checks.some(({ result }) => result === 'not-run')
+      ? 'tests pass, but not every check has run'
+      : 'checks pass';
   const names = new Set(unrun.flatMap(({ missingProgram }) => (missingProgram ? inlineCode(missingProgram) : [])));
   const programs = joinWords(limitList([...names], maxNamedPrograms), 'and') || 'a program';
   return `tests pass, but ${unrun.length === 1 ? 'another check lacks' : 'other checks lack'} ${programs}`;

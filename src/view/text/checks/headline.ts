@@ -14,15 +14,19 @@ import { testProblemText } from './test-problem-text.ts';
 /** A verified result has no `turn`: it asks for no more than the usual review, and `--auto-merge` not even for that. */
 export const headlines = {
   passed: { label: 'Verified', turn: null },
+  unproven: {
+    label: 'Verified',
+    turn: 'No test shows that the change works, so check it yourself before you merge it.',
+  },
   failed: { label: 'Not ready', turn: 'Ask the agent for a fix, or fix the branch yourself.' },
-  'old-failures': { label: 'No new failures', turn: 'You decide whether to merge beside the old failures.' },
+  'old-failures': { label: 'No new failures', turn: 'You decide whether to merge despite the old failures.' },
   'red-base': { label: 'Checks already fail', turn: 'Fix the old failure first, or check the change yourself.' },
-  removed: { label: 'Removes tests', turn: 'You decide whether these tests may go.' },
+  removed: { label: 'Removes tests', turn: 'You decide whether that is intended.' },
   skipped: { label: 'Tests skipped', turn: 'Run the skipped tests yourself before you merge the change.' },
   waiting: { label: 'Not tested yet', turn: 'That PC must be on to test the change.' },
   unconfirmed: { label: 'Fix not confirmed', turn: 'That PC must be on to test the change again.' },
   'no-result': { label: 'No test result', turn: 'Fix the cause, or check the change yourself before you merge it.' },
-  uncovered: { label: 'Partly tested', turn: 'Check the untested files yourself before you merge the change.' },
+  uncovered: { label: 'Partly tested', turn: 'Check the untested part yourself before you merge the change.' },
   'no-tests': { label: 'No tests', turn: 'Check the change yourself before you merge it.' },
   unchecked: { label: 'Not checked', turn: 'Rely on CI, or check the commit yourself.' },
 } as const;
@@ -35,15 +39,15 @@ export interface Headline {
   readonly fact: string;
 }
 
-export type HeadlineFacts = Pick<ResultFacts, 'verified' | 'testProblem' | 'checks' | 'untestedFile'> & {
+export type HeadlineFacts = Pick<ResultFacts, 'verified' | 'testProblem' | 'checks' | 'untestedFile' | 'proof'> & {
   readonly oldFailures?: OldFailures | undefined;
 };
 
 export function stateOf(result: HeadlineFacts): ResultState {
   const type = classifyResult(result);
-  if (type === 'no-tests' && result.untestedFile !== undefined) return 'uncovered';
-  // Tests have passed, but not with the packages of the change, for example.
-  if (type === 'no-tests' && result.checks?.some(({ tests }) => tests)) return 'no-result';
+  if (type === 'passed' && result.proof === 'passes-without') return 'unproven';
+  const hasPassedTests = result.untestedFile !== undefined || result.checks?.some(({ tests }) => tests);
+  if (type === 'no-tests' && hasPassedTests) return 'uncovered';
   if (type !== 'red-base') return type;
   // Tests that have not started do not fail.
   if (!hasOldFailures(result)) return 'no-result';
@@ -61,20 +65,24 @@ export function namePassedChecks({ checks = [] }: HeadlineFacts): string | null 
   return `${joinWords(limitList(names, maxNamedChecks), 'and')} ${names.length === 1 ? 'passes' : 'pass'}`;
 }
 
+function describeOtherChecks(result: HeadlineFacts): string {
+  const broken = result.checks?.find((check) => check.result === 'fails-on-base');
+  if (broken) return `${inlineCode(checkTitle(broken), 60)} fails without the change too, and no test has run`;
+  const passes = namePassedChecks(result);
+  return passes === null ? 'no test or other check has passed' : `${passes}, but no test has run`;
+}
+
 function describeResult(result: HeadlineFacts, state: ResultState): string {
   const { checks, oldFailures, testProblem, untestedFile } = result;
-  if (state === 'passed') return `its ${passText(checks)}`;
+  if (state === 'passed' || state === 'unproven') return `its ${passText(checks)}`;
   if (state === 'failed') return 'its checks fail';
   if (state === 'old-failures') return oldFailuresText(oldFailures);
   if (untestedFile !== undefined) return `the tests pass, but none were found for ${inlineCode(untestedFile)}`;
-  if (state === 'no-tests') {
-    const passes = namePassedChecks(result);
-    return passes === null ? 'no test or other check has passed' : `${passes}, but no test has run`;
-  }
+  if (state === 'no-tests') return describeOtherChecks(result);
   if (testProblem) return testProblemText(testProblem);
   return state === 'removed'
     ? 'fewer tests pass than before'
-    : 'the tests have not run with the packages of the change';
+    : 'some tests pass, but they do not verify the change';
 }
 
 export function headlineOfResult(result: HeadlineFacts): Headline {

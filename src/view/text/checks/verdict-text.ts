@@ -3,7 +3,7 @@ import { hasConcern } from '../../concerns/concerns.ts';
 import { type Head, hasWaitedInVain, isBad, settingsNotesOf } from '../../concerns/head.ts';
 import type { Objection } from '../../concerns/objections.ts';
 import { shownResultOf } from '../../report/shown-result.ts';
-import { needsFix, type Work } from '../../work.ts';
+import { findMergeReason, findRepairState, isMerging, needsFix, type Work } from '../../work.ts';
 import type { Tone } from '../tone.ts';
 import { type Headline, headlineOfResult, headlineText, type ResultState, turnOf } from './headline.ts';
 import { awaitedPcsText, objectionsText } from './wait-text.ts';
@@ -35,6 +35,13 @@ export function verdictText(head: Head): string {
 export const turnOfHead = (head: Head, concerns: Work['concerns']): string | null =>
   turnOf(headlineOfHead(head), hasConcern(concerns, 'tests-failed'));
 
+/** Says what a person should do before a merge. Null if that is only the review, or if it is the mesh's turn. */
+export function findOwnersTurn(work: Work): string | null {
+  const { head, waitsFor, concerns } = work;
+  const isIdle = (waitsFor === 'review' || waitsFor === 'fix') && !isMerging(work) && findRepairState(work) === null;
+  return head && isIdle ? turnOfHead(head, concerns) : null;
+}
+
 /** Each merge moves the base branch, and the mesh checks again before its own merge. So that is no cause for alarm. */
 export function verdictToneOf(work: Work): Tone {
   const { head } = work;
@@ -46,3 +53,10 @@ export function verdictToneOf(work: Work): Tone {
 /** Work that needs a fix without a failing result of the mesh has failed in CI. */
 export const fixHeadlineOf = (work: Work): Headline =>
   work.head && needsFix(work) ? headlineOfHead(work.head) : { state: 'failed', fact: 'CI fails' };
+
+/** The mesh has made the draft because of the result, so marking it as ready would not help. */
+export const isHeldAsDraft = (work: Work): boolean =>
+  (isBad(work.head) || work.head?.wait !== undefined) && findMergeReason(work) === 'draft';
+
+/** Whether nothing blocks the merge, but the owner should do something first. "Merge it" would then be the wrong advice. */
+export const isOnlyUpToOwner = (work: Work): boolean => findOwnersTurn(work) !== null && findMergeReason(work) === null;
