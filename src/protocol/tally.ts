@@ -3,6 +3,8 @@
  * compare counts themselves. An unknown count is not zero, and its trend is neither a gain nor a loss.
  */
 
+import type { CheckRow } from './result-details.ts';
+
 export interface Count {
   /** Null if the runner names only packages, as `go test` does without `-v`. */
   readonly passed: number | null;
@@ -37,7 +39,7 @@ export interface Tally {
   readonly failed: Trend;
   /** The reported and the skipped tests. It is `same` if tests have only started to skip themselves. */
   readonly listed: Trend;
-  /** Whether the counts show at least as many passed tests as they did before. */
+  /** Whether the counts show at least as many passed tests as they did before. A lost count confirms nothing. */
   readonly confirmsPasses: boolean;
   /** How many more tests are reported. It is negative after a loss, and null if it is unknown. */
   readonly reportedGain: number | null;
@@ -45,6 +47,12 @@ export interface Tally {
   readonly lostCount: number;
   readonly newUnrunCount: number;
 }
+
+/** A result's rows leave out a count of 0, so their counts are never unknown. */
+export const countsOfRows = (rows: readonly CheckRow[] = []): Counts => [
+  { passed: 0, skipped: 0 },
+  ...rows.map(({ tests = 0, skipped = 0 }) => ({ passed: tests, skipped })),
+];
 
 export function addUp(counts: Counts): Totals {
   const listKnown = (key: keyof Totals) => counts.flatMap((count) => count?.[key] ?? []);
@@ -118,5 +126,5 @@ export const gainsAtLeast = ({ before, after }: Tally, count: number): boolean =
 export const gainsFewerThan = ({ reportedGain }: Tally, count: number): boolean =>
   reportedGain !== null && reportedGain < count;
 
-/** Whether a later commit has lost more tests against the base commit than an earlier one. */
-export const removesMore = (earlierCount: number, laterCount: number): boolean => laterCount > earlierCount;
+/** Whether the second result has lost more tests against the base commit than the first. */
+export const removesMore = (firstCount: number, secondCount: number): boolean => secondCount > firstCount;

@@ -1,7 +1,7 @@
 /** Whether a result that is not verified still shows that the checks which failed earlier have been fixed. */
 import { isRowOf } from '../../protocol/checks.ts';
 import type { CheckRow } from '../../protocol/result-details.ts';
-import { type Count, compareCounts, gainsAtLeast } from '../../protocol/tally.ts';
+import { compareCounts, countsOfRows, gainsAtLeast } from '../../protocol/tally.ts';
 import { isRecheck } from '../../protocol/values/task-key.ts';
 import { classifyResult, harmlessResults } from '../../protocol/watching/merging.ts';
 import type { TaskJson } from '../task-json.ts';
@@ -39,7 +39,7 @@ export function isFixedDespiteSkips({ result }: TaskJson, later: TaskJson): bool
   const { checks = [], failedTests } = result ?? {};
   const mayHideFailure = (row: CheckRow, laterRow: CheckRow): boolean => {
     if (row.command !== laterRow.command || (row.tests ?? row.skipped ?? failedTests) === undefined) return false;
-    const tally = compareCounts([toCount(row)], [toCount(laterRow)]);
+    const tally = compareCounts(countsOfRows([row]), countsOfRows([laterRow]));
     const hasFailedTests = row.result === 'failed' && failedTests !== undefined;
     return tally.skipped === 'more' || (hasFailedTests && !gainsAtLeast(tally, failedTests.count));
   };
@@ -48,9 +48,6 @@ export function isFixedDespiteSkips({ result }: TaskJson, later: TaskJson): bool
     !later.result?.checks?.some((laterRow) => checks.some((row) => mayHideFailure(row, laterRow)))
   );
 }
-
-/** A row leaves out a count of 0. */
-const toCount = ({ tests = 0, skipped = 0 }: CheckRow): Count => ({ passed: tests, skipped });
 
 /** A result that is short of room lists a harmless check only after all that have failed. */
 const mayOmitFailures = ({ result }: TaskJson): boolean =>

@@ -1,3 +1,4 @@
+import { removesMore } from '../../protocol/tally.ts';
 import { digestOfAuthor } from '../../protocol/task/commands-digest.ts';
 import { addsNoFailure, classifyResult, isConclusive } from '../../protocol/watching/merging.ts';
 import type { TaskJson } from '../task-json.ts';
@@ -33,7 +34,7 @@ function withRemovalOf({ result: waiting }: TaskJson, step: TaskJson): TaskJson 
   // The summary of a recheck would call the commit verified.
   const { result, summary: _, ...rest } = step;
   const { removedTests = 0, details: { passingTests } = {} } = waiting ?? {};
-  if (result === null || !isConclusive(result) || (result.removedTests ?? 0) >= removedTests) return step;
+  if (result === null || !isConclusive(result) || !removesMore(result.removedTests ?? 0, removedTests)) return step;
   const type = classifyResult(result);
   const isAcceptable = type === 'removed' ? result.removedTests !== undefined : result.verified !== false;
   if (!isAcceptable && !addsNoFailure(result)) return step;

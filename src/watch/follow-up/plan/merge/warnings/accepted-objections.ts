@@ -1,5 +1,7 @@
 /** When a person has decided to merge without the answer of a PC (rule W7 in docs/internals/protocol.md). */
+
 import { holdMarkerPrefix } from '../../../../../forge/text/marker.ts';
+import { compareCounts, countsOfRows } from '../../../../../protocol/tally.ts';
 import { parsePullKey } from '../../../../../protocol/values/task-key.ts';
 import { hasRunChecks } from '../../../../../view/concerns/head.ts';
 import { maxVainTries, type Objection, showsFix } from '../../../../../view/concerns/objections.ts';
@@ -46,11 +48,8 @@ export function mayOverrule({ head, steps }: Work, { type, step, vainTries }: Ob
   const pass = head?.checkedBy;
   if (type !== 'rejection' || vainTries >= maxVainTries || !pass?.result) return false;
   if (pass.result.commit === step.result?.commit || !showsFix(pass, step, steps.filter(hasRunChecks))) return false;
-  return countSkippedTests(pass) <= countSkippedTests(step);
+  return compareCounts(countsOfRows(step.result?.checks), countsOfRows(pass.result.checks)).skipped !== 'more';
 }
-
-const countSkippedTests = ({ result }: TaskJson): number =>
-  (result?.checks ?? []).reduce((sum, { skipped = 0 }) => sum + skipped, 0);
 
 /**
  * An agent's task publishes its own result. That of a recheck waits for the poller, which never shows it if a push comes

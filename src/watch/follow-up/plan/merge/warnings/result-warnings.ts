@@ -4,6 +4,7 @@
  */
 
 import { needsApproval } from '../../../../../protocol/checks.ts';
+import { removesMore } from '../../../../../protocol/tally.ts';
 import { classifyResult, hasOldFailures, skipsOwnTests } from '../../../../../protocol/watching/merging.ts';
 import type { ResultFindings } from '../../../../../view/concerns/concern-text.ts';
 import { findAcceptableHold, hasConcern } from '../../../../../view/concerns/concerns.ts';
@@ -86,7 +87,7 @@ function* isRemovalAccepted(input: PlanInput): Rule<boolean> {
     .filter(hasRunChecks)
     .findLast((step) => step === findOpeningStep(work) || endOf(step) <= state.approval.at);
   return (
-    removedTestsOf(shown) >= removedTestsOf(work?.head?.checkedBy) ||
+    !removesMore(removedTestsOf(shown), removedTestsOf(work?.head?.checkedBy)) ||
     isAccepted(input, state, toWarning('removed-tests', input))
   );
 }
