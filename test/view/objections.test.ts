@@ -5,7 +5,7 @@ import { chooseNextAnswer, findRetryRun } from '../../src/view/concerns/answers.
 import { hasConcern } from '../../src/view/concerns/concerns.ts';
 import { traceChecks } from '../../src/view/concerns/objections.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
-import { verdictText } from '../../src/view/text/checks/verdict-text.ts';
+import { turnOfHead, verdictText } from '../../src/view/text/checks/verdict-text.ts';
 import { findMergeReason, needsFix, piecesOfWork, type Work } from '../../src/view/work.ts';
 import { peerIdOf } from '../sim/world.ts';
 import { commit, followUp, pushed, step } from './steps.ts';
@@ -82,6 +82,7 @@ describe('a rejection', () => {
     const rejection = { ...fails, checks: [{ ...row('npm test', 'failed'), tests: 4 }] };
     const work = workOf(['desktop', 1, rejection], ['desktop', 2, skipsOwnTests(0)]);
     expect(hasConcern(work.concerns, 'tests-failed')).toBe(true);
+    expect(work.head && turnOfHead(work.head, work.concerns)).not.toMatch(/merge/);
   });
 
   test("by a linter is answered by that linter's pass, even without tests", () => {
@@ -116,14 +117,14 @@ describe('a rejection', () => {
     const { steps } = workOf(['desktop', 1, { ...fails, details: {} }], ['laptop', 2, passes]);
     const electors = [{ peer: peerIdOf('desktop'), name: 'desktop', reachable: true }];
     const head = piecesOfWork(steps.map((one) => ({ ...one, electors })))[0]?.head;
-    expect(head && verdictText(head)).toMatch(/^fix not confirmed: it failed on desktop/);
+    expect(head && verdictText(head)).toMatch(/^fix not confirmed: failed on desktop/);
   });
 
   test('keeps a head that has passed elsewhere from being verified, and names its PC', () => {
     const work = workOf(['desktop', 1, fails], ['laptop', 2, passes]);
     expect([work.head?.verdict, needsFix(work), findMergeReason(work)]).toEqual(['unverified', false, 'awaits-author']);
     expect(work.head && verdictText(work.head)).toBe(
-      'fix not confirmed: it failed on desktop, and has not passed there since',
+      'fix not confirmed: failed on desktop, and has not passed there since',
     );
   });
 

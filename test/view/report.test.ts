@@ -81,6 +81,14 @@ test('a verified result says what it leaves open, and nobody is told to merge be
   expect(describeTask(unproven, nameOf, null, [unproven])).toMatch(/^to do +No test shows.*^next +After that, merge/ms);
 });
 
+test('a `--verify` command that still fails is not called an old failure', () => {
+  const problem = { code: 'fails-on-base', subject: 'make check' } as const;
+  const checks = [{ name: 'make check', folder: '', result: 'fails-on-base' } as const];
+  const task = finishedWith(createVerdict('failed', { problem, checks }));
+  expect(describeTasks([task], nameOf, nowMs)).toContain('done, no new failures');
+  expect(describeTasks([{ ...task, hasVerifyCommand: true }], nameOf, nowMs)).toContain('draft: not ready');
+});
+
 describe('a morning of 15 results', () => {
   test.each([
     ['80×24 with one scroll', () => `${screenOf(80, 24)}\n${screenOf(80, 24, ['pagedown'])}`],

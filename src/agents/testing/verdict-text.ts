@@ -292,20 +292,23 @@ const acceptSkipsText =
   'A skipped test proves nothing, so this change is not merged automatically. A `/peer merge` accepts that, if the mesh watches this repository.';
 
 /** A verdict knows more about its cause than the result that other PCs get. */
-function toHeadline(verdict: Verdict, reason: string): Headline {
+function toHeadline(verdict: Verdict, reason: string, mustPass: boolean | undefined): Headline {
   const { problem, untestedPaths: [untestedFile] = [] } = verdict;
   const facts: HeadlineFacts = {
     verified: toVerifiedFlag(verdict),
     checks: [...toCheckRows(verdict)],
     oldFailures: oldFailuresOf(verdict),
     proof: verdict.proof ?? null,
+    mustPass,
     ...(problem && { testProblem: problem }),
     ...(untestedFile && { untestedFile }),
   };
   const { state, fact } = headlineOfResult(facts);
-  if (verdict.type === 'passed' || (state === 'old-failures' && problem?.code === 'fails-on-base'))
-    return { state, fact };
-  if (state === 'old-failures') return { state, fact: `${fact}, and ${reason}` };
+  if (verdict.type === 'passed') return { state, fact };
+  if (state === 'old-failures' && facts.oldFailures?.failed) {
+    const hasCause = problem?.code !== 'fails-on-base' || verdict.missingProgram || verdict.failures.length > 1;
+    return { state, fact: hasCause ? `${fact} (${reason})` : fact };
+  }
   const passes = state === 'no-tests' && namePassedChecks(facts);
   return { state, fact: passes ? `${reason}. ${passes}` : reason };
 }
@@ -338,13 +341,13 @@ export function formatVerdictSection(
   if (reason === null) return null;
   const rows = toCheckRows(verdict);
   const commits = base && rows.length > 0 && `${commit.slice(0, 10)} together with ${describeBase(base)}`;
-  const headline = toHeadline(verdict, reason);
+  const headline = toHeadline(verdict, reason, mustPass);
   const state = objections.length > 0 ? stateOfObjections(objections) : headline.state;
-  const mayBeAccepted = state === 'removed' ? verdict.removedTests !== undefined && !hasEarlierResults : !mustPass;
+  const needsFix = state === 'removed' && verdict.removedTests === undefined;
   const heading = [
     objections.length > 0 ? `${headlines[state].label}. ${describeObjections(objections)}` : formatHeadline(headline),
     // The poller knows whether a repair follows a failure, and whether earlier commits stand against a removal.
-    state !== 'failed' && !(state === 'removed' && hasEarlierResults) && turnOf({ state }, !mayBeAccepted),
+    state !== 'failed' && !(state === 'removed' && hasEarlierResults) && turnOf({ state }, needsFix),
     commits && `Checked: ${commits}.`,
   ];
   const notes = [

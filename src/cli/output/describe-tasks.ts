@@ -89,8 +89,9 @@ function formatStateCell(task: TaskJson): string {
   if (task.status !== 'in-review' || task.result === null) return statusWord(task);
   if (hasNewerCommits(task)) return 'done, has newer commits';
   const { verified, secondLook, pullRequest } = task.result;
-  const isDraft = verified === false && pullRequest !== null && !addsNoFailure(task.result);
-  if (!verified) return `${isDraft ? 'draft:' : 'done,'} ${lowerLabelOf({ state: stateOf(task.result) })}`;
+  const state = stateOf({ ...task.result, mustPass: task.hasVerifyCommand });
+  const isDraft = verified === false && pullRequest !== null && (state === 'failed' || !addsNoFailure(task.result));
+  if (!verified) return `${isDraft ? 'draft:' : 'done,'} ${lowerLabelOf({ state })}`;
   return secondLook?.remarks === null ? 'done, not reviewed' : 'done';
 }
 

@@ -3,12 +3,13 @@ import { clip } from '../../base/lines.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
 import { isRecheck, parsePullKey } from '../../protocol/values/task-key.ts';
 import { hasConcern } from '../../view/concerns/concerns.ts';
-import { hasWaitedInVain, holdCauseOf, isBad } from '../../view/concerns/head.ts';
+import { type Head, hasWaitedInVain, holdCauseOf, isBad } from '../../view/concerns/head.ts';
 import { findCurrentRefusal } from '../../view/task/api-refusals.ts';
 import { endTypeOf } from '../../view/task/end-type.ts';
 import { followUpGoalOf, taskSubjectOf } from '../../view/task/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { awaitedTestText, headlineOfHead } from '../../view/text/checks/verdict-text.ts';
+import { objectionsText } from '../../view/text/checks/wait-text.ts';
 import { rowOf } from '../../view/text/merge/merge-table.ts';
 import { polledReasonOf, toLowerLabel } from '../../view/text/merge/merge-text.ts';
 import { findEndedPart } from '../../view/text/parts-text.ts';
@@ -170,7 +171,7 @@ function newsOfResult(work: Work): News | null {
   if (head && isBad(head))
     return {
       ...news,
-      title: `${subject} needs you: ${headlineOfHead(head).fact}`,
+      title: `${subject} needs you: ${nameProblem(head)}`,
       ...(isRecheck(step) && { mayPass: true }),
     };
   if (work.waitsFor === 'review')
@@ -213,10 +214,19 @@ function awaitsPoll({ pull }: Work, step: TaskJson): boolean {
   return reason === null || reason === 'agent-working';
 }
 
+/** Unlike a headline, a title names no command, so that scripts can filter by it. */
+function nameProblem(head: Head): string {
+  const { state, fact } = headlineOfHead(head);
+  if (state === 'failed') return fact;
+  if (state === 'removed') return 'it removes tests';
+  return state === 'no-result' ? 'not verified' : 'its checks fail, with and without the change';
+}
+
 /** A notification is sent once, so it leaves out the waits that end by themselves. */
 function readinessOf(work: Work): string {
-  if (work.head?.wait && !hasWaitedInVain(work.head)) return awaitedTestText(work.head);
-  if (work.head && awaitsOtherPc(work)) return `waits for a PC: ${headlineOfHead(work.head).fact}`;
+  if (work.head?.wait)
+    return hasWaitedInVain(work.head) ? objectionsText(work.head.objections) : awaitedTestText(work.head);
+  if (work.head && awaitsOtherPc(work)) return `is not verified: ${objectionsText(work.head.objections)}`;
   // Only checks that pass end a hold, and they then say so.
   if (work.head?.verdict !== 'passed' && wasLastVerdictBad(work.steps)) return 'waits for its checks';
   const wait = findMergeReason(work);

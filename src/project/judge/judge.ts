@@ -155,6 +155,10 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   // Later steps have run without what the limit has kept from them, so their failures say nothing.
   const limit = judged.find(({ cause }) => cause?.code === 'over-limit')?.cause;
   if (limit !== undefined && removal === undefined) return createVerdict('not-run', { problem: limit });
+  const unfinished = pipeline.jobs.find((job) => isUnfinished(job, input));
+  const timeout = unfinished && ({ code: 'too-slow', subject: toProblemSubject(unfinished.name) } as const);
+  // A person may accept old failures, but must not accept a job without a result along with them.
+  if (timeout && failedHold && removal === undefined) return createVerdict('failed', { problem: timeout });
   if (hold !== undefined) {
     const isAcceptable = pipeline.problem === null && holds.every((one) => one.removedTests);
     const total = holds.reduce((sum, one) => sum + (one.removedTests ?? 0), 0);
@@ -189,9 +193,7 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   if (skippedInstall !== undefined) return createVerdict('not-run', { reason: describeSkippedInstall(skippedInstall) });
   if (pipeline.jobs.some((job) => lacksDependencyProof(job, input)))
     return createVerdict('not-run', { reason: 'the tests could not run with only the packages that CI installs' });
-  const unfinished = pipeline.jobs.find((job) => isUnfinished(job, input));
-  if (unfinished !== undefined)
-    return createVerdict('not-run', { problem: { code: 'too-slow', subject: toProblemSubject(unfinished.name) } });
+  if (timeout) return createVerdict('not-run', { problem: timeout });
   const unrun = judgeUnrunFiles(input);
   const problem = unrun.problem === null ? findSkipProblem(suites, input) : undefined;
   const replaced = suites.flatMap(({ suite, strategy }) => (strategy === suite.primaryStrategy ? [] : suite));

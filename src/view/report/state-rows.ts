@@ -116,7 +116,8 @@ function reviewHint({ id }: TaskJson, work: Work | null): string | null {
   if (work.head && awaitsOtherPc(work)) return adviseOnOtherPc(work, work.head, referenceOf(work.current));
   if (work.pull === null)
     return `Review the branch. To merge it, ${describeMergeByHand(work.published ?? work.current)}.`;
-  if (isOnlyUpToOwner(work)) return `After that, merge the pull request, or run \`peer merge ${work.pull.number}\`.`;
+  if (isOnlyUpToOwner(work))
+    return `After that, merge the pull request${work.pull.mergeReason ? `, or run \`peer merge ${work.pull.number}\`` : ''}.`;
   return (
     mergeWaitText(work.pull) ?? (isMerging(work) ? 'The merge is approved.' : 'Review the pull request, and merge it.')
   );

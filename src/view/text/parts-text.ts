@@ -13,20 +13,20 @@ export const formatPartNames = (numbers: readonly number[]): string =>
 export const formatMergedCount = (states: readonly PartJson['state'][]): string =>
   `${states.filter((state) => state === 'done').length} of ${states.length} parts merged`;
 
-/** Says what the approval of a plan with parts starts. The default budget matters only if the plan itself has cost money. */
+/** Says what the approval of a plan with parts starts. If the plan has cost nothing, its parts are unlikely to, so it gets no total. */
 export function describeProposal({ list, budgetUsd = null }: PartsJson, planCostUsd: number | null): readonly string[] {
   const [first = [], ...later] = turnsOf(list);
   const starts = first.length === 1 ? 'starts first' : 'start at the same time';
+  const total = planCostUsd ? `, which is ${formatUsd(defaultBudgetUsd * (list.length + 1))} in total` : '';
   const sentences = [
     `each of the ${list.length} parts gets its own issue and pull request`,
     `${formatPartNames(first.map(({ number }) => number))} ${starts}`,
     ...later.flat().map(({ number, after }) => `part ${number} starts after the merge of ${formatPartNames(after)}`),
     budgetUsd === null
-      ? planCostUsd &&
-        `with an API key, each part and a final check have the default budget of ${formatUsd(defaultBudgetUsd)}, which is ${formatUsd(defaultBudgetUsd * (list.length + 1))} in total`
+      ? `with an API key, each part and a final check have the default budget of ${formatUsd(defaultBudgetUsd)}${total}`
       : `the total budget is ${formatUsd(budgetUsd * (list.length + 1))}: ${formatUsd(budgetUsd)} for each part, and the same for a final check that nothing is missing`,
   ];
-  return sentences.flatMap((sentence) => (sentence ? `${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}.` : []));
+  return sentences.map((sentence) => `${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}.`);
 }
 
 /** Returns the first part that has ended without a merge, while the mesh waits for a person's decision. */

@@ -11,7 +11,7 @@ import type { MergeReasonType } from '../merge-reason.ts';
 import type { ChangeSize, PullJson } from '../task-json.ts';
 import { findMergeReason, findOpeningStep, isMerging, type Work } from '../work.ts';
 import { lowerLabelOf } from './checks/headline.ts';
-import { headlineOfHead, verdictToneOf } from './checks/verdict-text.ts';
+import { headlineOfHead, isHeldAsDraft, verdictToneOf } from './checks/verdict-text.ts';
 import { rowOf } from './merge/merge-table.ts';
 import { polledReasonOf, toLowerLabel } from './merge/merge-text.ts';
 import type { StatusLabel, Tone } from './tone.ts';
@@ -75,8 +75,7 @@ export function listReviewFacts(work: Work): readonly StatusLabel[] {
   const { pull, head, published } = work;
   const size = sizeOf(work);
   const wait = findMergeReason(work);
-  // The mesh itself makes a bad pull request a draft, and the result says why.
-  const row = wait === null || (wait === 'draft' && isBad(head)) ? null : rowOf(wait);
+  const row = wait === null || isHeldAsDraft(work) ? null : rowOf(wait);
   const results = listHeadResults(work);
   const proof = proofOf(work);
   const agentReview = results[0]?.secondLook;

@@ -235,7 +235,7 @@ type Result = NonNullable<TaskJson['result']>;
 
 function describeChecks(task: TaskJson, result: Result): string {
   const { testProblem } = result;
-  const headline = headlineOfResult({ ...result, ...result.details });
+  const headline = headlineOfResult({ ...result, ...shownResultOf(task), mustPass: task.hasVerifyCommand });
   if (headline.state === 'failed') return `${headlineText(headline)} (see \`peer logs ${referenceOf(task)}\`)`;
   if (testProblem?.code === awaitsAuthorCode)
     return headlineText({ ...headline, fact: describeWait(result, testProblem) });

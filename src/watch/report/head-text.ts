@@ -11,7 +11,8 @@ import { headlineOfHead, stateOfObjections, turnOfHead } from '../../view/text/c
 function toHeadline(head: Head, concerns: readonly Concern[]): string {
   const result = shownResultOf(head.checkedBy);
   const objection = concerns.find(({ key }) => key === 'open-objection');
-  const own = formatHeadline(result ? headlineOfResult(result) : headlineOfHead(head));
+  const mustPass = head.checkedBy?.hasVerifyCommand;
+  const own = formatHeadline(result ? headlineOfResult({ ...result, mustPass }) : headlineOfHead(head));
   const hold = findAcceptableHold(concerns);
   return [
     objection ? `${headlines[stateOfObjections(head.objections)].label}. ${objection.text}` : own,

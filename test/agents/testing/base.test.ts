@@ -137,7 +137,7 @@ test('the pull request says what ran, and what did not', async () => {
   expect(await start({ executor: does('echo > web/a.js') }).published()).toMatchObject({ verified: true });
   expect(body()).toContain('<details><summary>Checks · 1 test · no new tests</summary>');
   expect(body()).toContain('| `npm test in web` | 1 test passes |');
-  expect(body()).toContain('\n- `npm test in api`: not run, because');
+  expect(body()).toContain('\n- `npm test in api`: not needed, because');
 });
 
 test('without a sandbox, no path of the tests has a dot-folder, and nothing stays outside of the state folder', async () => {

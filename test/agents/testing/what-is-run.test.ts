@@ -58,13 +58,13 @@ describe('the test command', () => {
   });
 
   test.each([
-    ['nothing is found', {}, {}, /no test command was given, and none was found/],
-    ['it is switched off', { Makefile: 'test:\n\tfalse\n' }, { off: true }, /switched off/],
+    ['nothing is found', {}, {}, /No tests: no test command was given, and none was found/],
+    ['it is switched off', { Makefile: 'test:\n\tfalse\n' }, { off: true }, /No tests: .*switched off/],
     [
       'its program is not here',
       { 'pytest.ini': '', 'uv.lock': '' },
       { isBare: true },
-      /`uv run pytest` needs `uv`, which is not on/,
+      /No test result: `uv run pytest` needs `uv`, which is not on/,
     ],
   ])('is missing if %s, which is reported and is not a failure', async (_, files, set, said) => {
     if (Object.keys(files).length > 0) pc.personPushes(files as Readonly<Record<string, string>>);
@@ -74,7 +74,7 @@ describe('the test command', () => {
       const commands = 'off' in set ? { [pc.origin]: false as const } : {};
       const { job, published } = start({ executor: 'echo b > b.txt', settings: { commands } });
       expect(await published()).not.toHaveProperty('verified');
-      expect(pc.forge.pulls).toMatchObject([{ isDraft: false, body: expect.stringMatching(/No test(?:s| result): /) }]);
+      expect(pc.forge.pulls).toMatchObject([{ isDraft: false }]);
       expect(pc.forge.pulls[0]?.body).toMatch(said);
       expect(pc.trailerOf(job.task, verifyTrailer)).toBe('');
     } finally {

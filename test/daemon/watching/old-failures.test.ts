@@ -82,10 +82,10 @@ describe('with tests that fail on the base branch too, `/peer merge`', () => {
   });
 
   test.each([
-    ['adds no failure', failing('fails-on-base'), 'merged'],
-    ['cannot compare the failures', failing('not-comparable'), 'draft'],
-    ['finds a new failure', { verified: false }, 'draft'],
-  ])('waits for a recheck, which %s', async (_, result, wait) => {
+    ['adds no failure', failing('fails-on-base'), 'merged', false],
+    ['cannot compare the failures', failing('not-comparable'), 'draft', false],
+    ['finds a new failure', { verified: false }, 'draft', true],
+  ])('waits for a recheck, which %s', async (_, result, wait, startsRepair) => {
     await using mesh = await startWithResult(failing('fails-on-base'));
     mesh.push('main');
     await mesh.say('/peer merge');
@@ -93,6 +93,7 @@ describe('with tests that fail on the base branch too, `/peer merge`', () => {
     await mesh.clock.pass(5_000);
     mesh.endStep(result);
     expect(await mesh.settle()).toBe(wait);
+    expect(mesh.openStep() !== undefined).toBe(startsRepair);
   });
 
   test.each([undefined, 'blocked-host'] as const)('needs comparable failures (cause: %s)', async (reason) => {

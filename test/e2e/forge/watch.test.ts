@@ -88,7 +88,7 @@ it('three webhooks, a poll and a submission at the same moment: one task, one co
   await sources.reachAll(roundIssues);
   const comments = (issue: number) => scene.github.comments(issue).map(({ body }) => body);
   for (const issue of roundIssues) {
-    const isDone = () => comments(issue).some((body) => body.includes('is done'));
+    const isDone = () => comments(issue).some((body) => body.includes('has a result'));
     await waitFor(`a comment on issue ${issue} shows its result`, isDone, () => comments(issue));
   }
   await expectOneResult(...roundIssues);

@@ -11,7 +11,7 @@ import { TerminalRun } from '../../support/system/terminal.ts';
 import { patientMs, waitFor } from '../../support/wait.ts';
 import { AuthorScene, type Change } from './absent-author.ts';
 
-const waiting = 'draft, Not tested yet';
+const waiting = 'draft, Not tested yet: it waits';
 const browserPath = browserIn(process.env.PATH);
 
 /** Returns the text of the web page's list, and that of one result. */
@@ -94,7 +94,7 @@ describe.skipIf(lacksGitea)(onGitea('work for a test command whose PC is off'), 
     expect([new Set(pairs.map(([commit]) => commit)).size, new Set(pairs.map(String)).size]).toEqual([8, pairs.length]);
   });
 
-  it('stays a draft after one recheck if the command fails there too, whatever was approved before', async () => {
+  it('is not merged after one recheck if the command fails there too, whatever was approved before', async () => {
     await using scene = await startNight('laptop');
     const change = await scene.workOn('feature1', 'laptop');
     await scene.mesh.peer('laptop').json(['watch', '--repo', scene.repository.slug]);
@@ -106,7 +106,7 @@ describe.skipIf(lacksGitea)(onGitea('work for a test command whose PC is off'), 
     await scene.until('the warning', async () =>
       (await scene.repository.comments(change.pull)).some(({ body }) => body.includes('with and without this change')),
     );
-    expect(await scene.stateOf(change)).toBe('draft, Not verified');
+    await scene.reaches(change, 'ready, No new failures');
     expect((await scene.workOf(change)).steps.map(isRecheck)).toEqual([false, true]);
   });
 
@@ -122,9 +122,9 @@ describe.skipIf(lacksGitea)(onGitea('work for a test command whose PC is off'), 
     await scene.until('the warning', async () =>
       (await scene.repository.comments(change.pull)).some(({ body }) => body.includes('To accept this warning')),
     );
-    expect(await scene.stateOf(change)).toBe('draft, Not verified');
+    expect(await scene.stateOf(change)).toBe('draft, Not tested yet');
     await scene.repository.comment(change.pull, '/peer merge');
-    await scene.reaches(change, 'merged, Not verified');
+    await scene.reaches(change, 'merged, Not tested yet');
   });
 
   it('becomes ready at a `/peer retry` after its author has corrected a typo', async () => {
@@ -133,7 +133,7 @@ describe.skipIf(lacksGitea)(onGitea('work for a test command whose PC is off'), 
     const setCommand = (command: string) => desktop.json(['config', 'set', 'verify', command, '--repo', slug]);
     await setCommand('sh odrer.sh');
     const change = await scene.workOn('feature1', 'desktop');
-    expect(await scene.stateOf(change)).toBe('draft, Not verified');
+    expect(await scene.stateOf(change)).toBe('draft, Checks already fail');
     await desktop.json(['watch', '--repo', slug]);
     await setCommand('sh order.sh');
 
@@ -164,7 +164,7 @@ describe.skipIf(lacksGitea)(onGitea('work for a test command whose PC is off'), 
     // The command that the second change has waited for never ran, so a person decides.
     expect([await scene.stateOf(first), await scene.stateOf(second)]).toEqual([
       'ready, Verified',
-      'draft, Not verified',
+      'draft, Not tested yet',
     ]);
   });
 });

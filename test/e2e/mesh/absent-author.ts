@@ -24,11 +24,11 @@ export interface Change {
   readonly pull: number;
 }
 
-/** A mesh on Gitea whose first PC, `desktop`, has a test command that no other PC can run. */
 /** Released versions have written "Not verified" for several states. */
-const labels = [...Object.values(headlines).map(({ label }) => label), 'Not verified: it waits', 'Not verified'];
-const labelPattern = new RegExp(labels.join('|'));
+const labels = [...Object.values(headlines).map(({ label }) => label), 'Not verified'];
+const labelPattern = new RegExp(`(?:${labels.join('|')})(?:: it waits)?`);
 
+/** A mesh on Gitea whose first PC, `desktop`, has a test command that no other PC can run. */
 export class AuthorScene implements AsyncDisposable {
   readonly mesh: Mesh;
   readonly repository: GiteaRepository;

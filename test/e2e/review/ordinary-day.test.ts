@@ -106,7 +106,7 @@ describe('every change of an ordinary day merges with one key', () => {
     const read = async (issues: readonly number[]): Promise<void> => {
       const listComments = (number: number) =>
         github.comments(number).map(({ body }) => `--- comment on #${number}\n${body}`);
-      const isReported = (issue: number) => listComments(issue).some((body) => body.includes('is done'));
+      const isReported = (issue: number) => listComments(issue).some((body) => body.includes('has a result'));
       await waitFor('the comments on the issues', () => issues.every(isReported));
       const rows = (await peer.cli(['status'])).stdout.match(/^(?:Needs you|To review).*(?:\n[\da-f]{8} .*)*/gm) ?? [];
       pages.push(`===== peer status\n${rows.join('\n')}`);

@@ -269,7 +269,9 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
       }
       const text = await checks.innerText();
       expect(listMissingFacts(verdict, text)).toEqual([]);
-      expect(text).toContain(verdict.problem?.subject ?? verdict.untestedPaths?.[0] ?? '');
+      // The headline of old failures counts them, and their command has a row.
+      const hasCause = verdict.type !== 'passed' && !text.includes('on the base commit too');
+      if (hasCause) expect(text).toContain(verdict.problem?.subject ?? verdict.untestedPaths?.[0] ?? '');
     }
   });
 

@@ -6,7 +6,7 @@ const passed = { result: 'passed', reason: null };
 test('a verified result does not say that the checks pass if one fails on both commits', () => {
   expect(passText([passed, { result: 'ci-only', reason: 'secret' }])).toBe('checks pass');
   expect(passText([passed, { result: 'fails-on-base', reason: null }])).toBe(
-    'tests pass, and it breaks no other check',
+    'tests pass, and no other check shows a new failure',
   );
 });
 

@@ -54,12 +54,8 @@ function describeCounts({ passed, failed }: OldFailures): string | null {
   return counts.length === 0 ? null : `${counts.join(', and ')}.`;
 }
 
-/** Counts the failures of a result that adds none. */
-export function oldFailuresText(facts: OldFailures | undefined): string {
-  const count = facts?.failed;
-  if (!count) return 'the failing tests fail on the base commit too';
-  return `${pluralize(count, 'test')} ${count === 1 ? 'fails' : 'fail'} on the base commit too`;
-}
+export const oldFailuresText = (count: number): string =>
+  `${pluralize(count, 'test')} ${count === 1 ? 'fails' : 'fail'} on the base commit too`;
 
 /** Says which tests fail without the change too, in the same sentences wherever they are shown. */
 export function describeOldFailures(facts: OldFailures | undefined): readonly string[] {
@@ -124,13 +120,12 @@ export const passText = (checks: PassFacts = []): string => describePasses(check
 
 /** A job that already fails on the base commit, or lacks a program, has not passed. */
 function describePasses(checks: PassFacts): string {
-  if (checks.some(({ result }) => result === 'fails-on-base' || result === 'not-comparable'))
-    return 'tests pass, and it breaks no other check';
   const unrun = checks.filter(({ result, reason }) => result === 'not-run' && reason === 'missing-program');
-  if (unrun.length === 0)
-    return checks.some(({ result }) => result === 'not-run')
-      ? 'tests pass, but not every check has run'
-      : 'checks pass';
+  if (unrun.length === 0) {
+    if (checks.some(({ result }) => result === 'not-run')) return 'tests pass, but not every check has run';
+    const failsOnBoth = checks.some(({ result }) => result === 'fails-on-base' || result === 'not-comparable');
+    return failsOnBoth ? 'tests pass, and no other check shows a new failure' : 'checks pass';
+  }
   const names = new Set(unrun.flatMap(({ missingProgram }) => (missingProgram ? inlineCode(missingProgram) : [])));
   const programs = joinWords(limitList([...names], maxNamedPrograms), 'and') || 'a program';
   return `tests pass, but ${unrun.length === 1 ? 'another check lacks' : 'other checks lack'} ${programs}`;

@@ -41,6 +41,8 @@ export interface Headline {
 
 export type HeadlineFacts = Pick<ResultFacts, 'verified' | 'testProblem' | 'checks' | 'untestedFile' | 'proof'> & {
   readonly oldFailures?: OldFailures | undefined;
+  /** Set for a task with `--verify`. That command was meant to fail before the change, so its failure is not an old one. */
+  readonly mustPass?: boolean | undefined;
 };
 
 export function stateOf(result: HeadlineFacts): ResultState {
@@ -51,7 +53,8 @@ export function stateOf(result: HeadlineFacts): ResultState {
   if (type !== 'red-base') return type;
   // Tests that have not started do not fail.
   if (!hasOldFailures(result)) return 'no-result';
-  const { oldFailures } = result;
+  const { oldFailures, mustPass } = result;
+  if (mustPass) return 'failed';
   const hasRunTests = oldFailures === undefined || Boolean(oldFailures.passed || oldFailures.failed);
   return addsNoFailure(result) && hasRunTests ? 'old-failures' : 'red-base';
 }
@@ -76,13 +79,12 @@ function describeResult(result: HeadlineFacts, state: ResultState): string {
   const { checks, oldFailures, testProblem, untestedFile } = result;
   if (state === 'passed' || state === 'unproven') return `its ${passText(checks)}`;
   if (state === 'failed') return 'its checks fail';
-  if (state === 'old-failures') return oldFailuresText(oldFailures);
+  // Without a count, the old failure may be that of a type check, for example.
+  if (state === 'old-failures' && oldFailures?.failed) return oldFailuresText(oldFailures.failed);
+  if (testProblem) return testProblemText(testProblem);
   if (untestedFile !== undefined) return `the tests pass, but none were found for ${inlineCode(untestedFile)}`;
   if (state === 'no-tests') return describeOtherChecks(result);
-  if (testProblem) return testProblemText(testProblem);
-  return state === 'removed'
-    ? 'fewer tests pass than before'
-    : 'some tests pass, but they do not verify the change';
+  return state === 'removed' ? 'fewer tests pass than before' : 'some tests pass, but they do not verify the change';
 }
 
 export function headlineOfResult(result: HeadlineFacts): Headline {
@@ -102,6 +104,8 @@ export function formatHeadline({ state, fact }: Headline): string {
   return state === 'failed' ? `**${text}**` : text;
 }
 
-/** A failure that no approval can accept leaves nothing to decide, as if a failed test was removed. */
+const mergeableStates: readonly ResultState[] = ['old-failures', 'removed', 'skipped', 'uncovered', 'no-tests'];
+
+/** A failure that no approval can accept leaves nothing to decide, as if a failed test was removed or deselected. */
 export const turnOf = ({ state }: Pick<Headline, 'state'>, needsFix: boolean): string | null =>
-  headlines[needsFix && (state === 'removed' || state === 'old-failures') ? 'failed' : state].turn;
+  headlines[needsFix && mergeableStates.includes(state) ? 'failed' : state].turn;

@@ -1,7 +1,7 @@
 /** The headline of a piece of work's newest commit. It adds what other PCs have found to the commit's own result. */
 import { hasConcern } from '../../concerns/concerns.ts';
 import { type Head, hasWaitedInVain, isBad, settingsNotesOf } from '../../concerns/head.ts';
-import type { Objection } from '../../concerns/objections.ts';
+import { maxVainTries, type Objection } from '../../concerns/objections.ts';
 import { shownResultOf } from '../../report/shown-result.ts';
 import { findMergeReason, findRepairState, isMerging, needsFix, type Work } from '../../work.ts';
 import type { Tone } from '../tone.ts';
@@ -18,7 +18,7 @@ export function headlineOfHead(head: Head): Headline {
   const result = shownResultOf(checkedBy);
   if (result === null) return { state: 'unchecked', fact: 'the mesh has not tested this commit' };
   if (wait && !hasWaitedInVain(head)) return { state: 'waiting', fact: `it ${awaitedTestText(head)}` };
-  const own = headlineOfResult(result);
+  const own = headlineOfResult({ ...result, mustPass: checkedBy?.hasVerifyCommand });
   const isContested = wait !== undefined || (verdict === 'unverified' && own.state !== 'removed');
   if (isContested && objections.length > 0)
     return { state: stateOfObjections(objections), fact: objectionsText(objections) };
@@ -32,8 +32,11 @@ export function verdictText(head: Head): string {
   return head.isOld && !isBad(head) && head.objections.length === 0 ? `${text} (checked with an older base)` : text;
 }
 
-export const turnOfHead = (head: Head, concerns: Work['concerns']): string | null =>
-  turnOf(headlineOfHead(head), hasConcern(concerns, 'tests-failed'));
+export function turnOfHead(head: Head, concerns: Work['concerns']): string | null {
+  if (head.objections.some(({ vainTries }) => vainTries >= maxVainTries) && !isBad(head))
+    return 'The checks give no result on that PC, so fix the cause there.';
+  return turnOf(headlineOfHead(head), hasConcern(concerns, 'tests-failed'));
+}
 
 /** Says what a person should do before a merge. Null if that is only the review, or if it is the mesh's turn. */
 export function findOwnersTurn(work: Work): string | null {

@@ -39,7 +39,7 @@ export const objectingPcsText = (objections: readonly Objection[]): string =>
 export function objectionsText(objections: readonly Objection[]): string {
   const rejections = objections.filter(({ type }) => type === 'rejection');
   return rejections.length > 0
-    ? `it failed on ${objectingPcsText(rejections)}, and has not passed there since`
+    ? `failed on ${objectingPcsText(rejections)}, and has not passed there since`
     : `the test command of ${objectingPcsText(objections)} has given no result`;
 }
 

@@ -1,4 +1,4 @@
-/** A deliberate mistake for each rule of the judge. The oracle must catch each one. */
+/** Deliberate mistakes in the main rules of the judge. The oracle must catch each one. */
 import type { Edit } from '../../../../scripts/simulate/mutants/mutant.ts';
 
 export interface JudgeMutant extends Edit {
