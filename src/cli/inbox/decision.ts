@@ -1,4 +1,5 @@
 /** Shows a question, a plan or a failure, and carries out what the user decides. */
+
 import { sanitizeLine, showControls } from '../../base/console-text.ts';
 import { computeDiff } from '../../daemon/work/diff.ts';
 import type { ControlClient } from '../../peer/control/client.ts';
@@ -8,6 +9,7 @@ import { reportOn } from '../../view/report/report.ts';
 import { rowText, withoutRepeatedLabels } from '../../view/report/row.ts';
 import { followUpGoalOf } from '../../view/task/follow-ups.ts';
 import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
+import { nameFailedChecks } from '../merge/findings.ts';
 import type { FoundWork, ReviewSession } from '../merge/session.ts';
 import { quoteIssueStart } from '../merge/summary.ts';
 import { formatDetails, planLines } from '../output/describe-task.ts';
@@ -92,7 +94,8 @@ export async function showAndDecide(
       }
       await client.call('dismiss', { id: work.current.id });
       await unsent.discard();
-      context.err(`Dismissed. To continue the work after all, run \`peer retry ${shortTaskId(work.current.id)}\`.`);
+      const outcome = work.pull ? `Dismissed the follow-up. PR #${work.pull.number} stays open.` : 'Dismissed.';
+      context.err(`${outcome} To continue the work after all, run \`peer retry ${shortTaskId(work.current.id)}\`.`);
       return 'dismissed';
     } catch (error) {
       reportFailedKey(context, error, unsent);
@@ -133,9 +136,11 @@ async function show(session: ReviewSession, found: FoundWork, heading: string, t
   const rows = reportOn({ work }, nameOf, Date.now()).filter(
     ({ topic, label }) => topic !== 'terminal' && shownLabels.includes(label),
   );
+  const failedChecks = await withProgress(context, 'reading the results of CI', listFailedChecks(session, found));
   const details = formatDetails(
     [
       ['follow-up', pull && [`PR #${pull.number}`, followUpGoalOf(current) ?? []].flat().join(': ')],
+      ...failedChecks.map((text, index) => [index === 0 ? 'CI fails' : '', text] as const),
       ['cause', type === 'failure' ? current.reason : null],
       ...withoutRepeatedLabels(rows).map((row) => [row.label, rowText(row)] as const),
       // The row `parts` has the budget of a plan in parts.
@@ -144,6 +149,16 @@ async function show(session: ReviewSession, found: FoundWork, heading: string, t
     columns,
   );
   if (details.length > 0) context.err(details.join('\n'));
+}
+
+/** Nobody can judge a failed repair without the check that it was for. Without credentials, the item shows what the peer knows. */
+async function listFailedChecks(session: ReviewSession, found: FoundWork): Promise<readonly string[]> {
+  if (found.work.pull?.checks !== 'failed') return [];
+  const read = async () => {
+    const { approver, number } = await session.readFacts(found);
+    return nameFailedChecks((await approver.read(found.work, number)).pull.checks);
+  };
+  return read().catch(() => ['To see the failed check, press o.']);
 }
 
 async function showSavedWork({ context, client }: ReviewSession, work: Work): Promise<void> {

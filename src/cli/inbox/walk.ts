@@ -23,7 +23,7 @@ import type { JsonOutput } from '../output/json-output.ts';
 import { withProgress } from '../output/progress.ts';
 import { UnsentText } from '../prompts/unsent-text.ts';
 import { type Decided, type DecisionType, isOutdated, showAndDecide } from './decision.ts';
-import { awaitsApproval, listItems } from './items.ts';
+import { awaitsApproval, type InboxItem, listItems } from './items.ts';
 import {
   countItems,
   formatByHandLine,
@@ -75,6 +75,27 @@ export async function clearInbox(context: Context, client: ControlClient, option
   await walk(context, client, stops, options);
   const others = listed.filter(({ type }) => type === 'other').map(formatListedItem);
   if (others.length > 0) context.err(['\nThese items need you too, and have no key here:', ...others].join('\n\n'));
+  await reportNewItems(context, client, items, repository);
+}
+
+/** An agent may finish while its owner reads the other items. */
+async function reportNewItems(
+  context: Context,
+  client: ControlClient,
+  shown: readonly InboxItem[],
+  repository: string | null,
+) {
+  const status = await client.status().catch(() => null);
+  if (status === null) return;
+  const keyOf = ({ type, work }: InboxItem): string => `${type} ${work.current.id}`;
+  const shownKeys = new Set(shown.map(keyOf));
+  const added = listItems(status, repository, Date.now()).filter(
+    (item) => item.type !== 'other' && !shownKeys.has(keyOf(item)),
+  );
+  if (added.length === 0) return;
+  context.err(
+    `New meanwhile: ${countItems(toListedItems(added, status, Date.now()))}. To go on, run \`peer inbox\` again.`,
+  );
 }
 
 /** `peer merge`. Without `ids`, it shows all results that wait for an approval. */

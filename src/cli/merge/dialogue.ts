@@ -29,7 +29,7 @@ export async function showAndAsk(
     const heading = sanitizeLine(`${position}${review.heading}`);
     context.err('');
     const { omittedPaths, since } = await review.showDiff(heading, nameOf, isWhole);
-    const state = await withProgress(context, 'asking the peer', review.state);
+    const state = await withProgress(context, 'checking what blocks the merge', review.state);
     // A pager may have cleared the screen.
     context.err(`\n${heading}\n${formatSummary(state, nameOf, context.columns)}`);
     isPartial = since !== undefined;

@@ -234,10 +234,13 @@ function describeCi({ pull, preview: { inheritedChecks, missingChecks } }: Revie
 }
 
 const listFailedCheckLinks = ({ pull }: ReviewState): readonly Finding[] =>
+  nameFailedChecks(pull.checks.filter(({ url }) => url)).map((text) => ({ label: 'CI', text, isPassing: true }));
+
+export const nameFailedChecks = (checks: ReviewState['pull']['checks']): readonly string[] =>
   limitList(
-    pull.checks.filter(isFailing).flatMap(({ name, url }) => (url ? `${inlineCode(name, 80)}: ${url}` : [])),
+    checks.filter(isFailing).map(({ name, url }) => `${inlineCode(name, 80)}${url ? `: ${url}` : ''}`),
     5,
-  ).map((text) => ({ label: 'CI', text, isPassing: true }));
+  );
 
 const toWarning = (text: string): Finding => ({ label: 'warning', text });
 

@@ -11,7 +11,7 @@ import { workTitleOf } from '../../view/task/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import type { PeerNameLookup } from '../../view/text/task-text.ts';
 import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
-import { describeMessages } from '../output/describe-task.ts';
+import { describeMessages, planLines } from '../output/describe-task.ts';
 import { withProgress } from '../output/progress.ts';
 import { showInPager } from '../work/pager.ts';
 import type { ReviewState } from './findings.ts';
@@ -70,10 +70,15 @@ export class Review {
     const { context } = this.#session;
     const { work, issue } = this.#read;
     const loading = this.#loadDiff(isWhole ? null : findSeenCommit(this.#read, this.#read.pushes));
-    const { text, hasColours, omittedPaths, since } = await withProgress(context, 'fetching the diff', loading);
+    const [{ text, hasColours, omittedPaths, since }, request] = await withProgress(
+      context,
+      'fetching the diff',
+      Promise.all([loading, this.#readLastRequest()]),
+    );
     const sections = [
       heading,
       issue && formatIssueStart(issue, context.columns),
+      request && ['The last answer or request to the agent:', ...planLines(request, context.columns)].join('\n'),
       describeMessages(work, nameOf, context.columns),
       since && `Changes since commit ${since.slice(0, 7)}, on which you last reviewed, approved or asked for a change:`,
       (hasColours ? text : showControls(text)) ||
@@ -83,6 +88,15 @@ export class Review {
     ];
     await showInPager(context, sections.filter(Boolean).join('\n\n'));
     return { omittedPaths, ...(since && { since }) };
+  }
+
+  /** The owner may have typed it days ago, and must judge the diff by it. */
+  async #readLastRequest(): Promise<string | undefined> {
+    const { published, current } = this.#read.work;
+    const request = await this.#session.client
+      .call('request', { id: (published ?? current).id })
+      .catch(nullIfPeerFails);
+    return request?.replies.at(-1)?.text;
   }
 
   /** Returns the whole diff if `seen` is null, or if the forge has dropped that commit after a force push. */

@@ -13,7 +13,11 @@ export const choices = {
   dismiss: { key: 'x', label: '[x] dismiss', help: 'give up on the task' },
   diff: { key: 'd', label: '[d]iff', help: 'show all that the agent has changed' },
   skip: { key: 's', label: '[s]kip', help: 'leave this item for later' },
-  open: { key: 'o', label: '[o]pen', help: 'open the pull request or the issue in the browser' },
+  open: {
+    key: 'o',
+    label: '[o]pen',
+    help: 'open the pull request or the issue in the browser, where you can also close it',
+  },
   help: { key: '?', label: '[?] help', help: 'explain the keys' },
   quit: { key: 'q', label: '[q]uit', help: 'leave this item and all others for later' },
 } as const;

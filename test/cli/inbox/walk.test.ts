@@ -94,6 +94,12 @@ test.each(['r', 'x'])('the key %s does nothing to a failure that somebody has re
   expect([peer.replies, peer.service.commands]).toEqual([[], []]);
 });
 
+test('the end names an item that has arrived meanwhile, but not a skipped one', async () => {
+  peer.add(1, fails);
+  const { text } = await inbox([() => peer.add(2, asks('Which green?')) && 's']);
+  expect(text).toMatch(/New meanwhile: 1 question\. To go on, run `peer inbox` again\.$/);
+});
+
 test('an item that was settled before its turn asks nothing', async () => {
   peer.add(1, fails);
   peer.add(2, fails);
@@ -203,8 +209,8 @@ test('each of 200 items costs no more requests than each of 20', async () => {
     for (let issue = 1; issue <= count; issue += 1) peer.add(issue, fails);
     calls.mockClear();
     expect((await inbox(Array(count).fill('r'))).text).toContain(`${count} retried.`);
-    // The reply to such a request grows with the number of items.
-    expect(calls.mock.calls.filter(([route]) => route === 'status' || route === 'tasks')).toHaveLength(1);
+    // The reply to such a request grows with the number of items. There is one at the start, and one at the end.
+    expect(calls.mock.calls.filter(([route]) => route === 'status' || route === 'tasks')).toHaveLength(2);
     return calls.mock.calls.length / count;
   };
   const few = await countRequestsPerItem(20);

@@ -71,7 +71,7 @@ describe('following a task', () => {
     expect(world.stdout.map((line) => line.replace(/^\d\d:\d\d:\d\d/, 'TIME'))).toEqual([
       'TIME  attempt 1 on beta: no other PC offered to take the task; alpha is busy',
       'TIME  beta: working',
-      'done: branch peer/task-1, no tests: no test or other check has passed; see it with `git -C /repos/greeting show peer/task-1`',
+      'done: branch peer/task-1, no tests: no test has run on this change; see it with `git -C /repos/greeting show peer/task-1`',
     ]);
     expect(world.code).toBe(0);
   });
@@ -146,7 +146,8 @@ describe('following a task', () => {
       'HH:MM:SS  attempt 2 on alpha',
       expect.stringMatching(/^HH:MM:SS {2}attempt 1 on beta: /),
       [
-        'done: branch peer/task-1, no tests: no test or other check has passed; see it with',
+        'done: branch peer/task-1, no tests: no test has',
+        '  run on this change; see it with',
         '  `git -C /repos/greeting show peer/task-1`',
       ].join('\n'),
     ]);
@@ -378,7 +379,7 @@ describe('the outcome of `peer submit`', () => {
     const reply = { type: 'existing', ended: true, task: view.task.id, view: ended } as const;
     expect(printSubmission(world.context(), reply, { follow: true })).toBeNull();
     expect(world.stdout).toEqual([
-      `task ${ended.id.slice(0, 8)} has already ended. To start a new task, add --again.\ndone: branch peer/task-1, no tests: no test or other check has passed; see it with \`git -C /repos/greeting show peer/task-1\``,
+      `task ${ended.id.slice(0, 8)} has already ended. To start a new task, add --again.\ndone: branch peer/task-1, no tests: no test has run on this change; see it with \`git -C /repos/greeting show peer/task-1\``,
     ]);
     expect([world.code, world.stderr]).toEqual([0, []]);
   });

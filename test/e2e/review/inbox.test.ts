@@ -70,6 +70,17 @@ describe.skipIf(lacksGitea)(onGitea('one `peer inbox` on one of two PCs'), () =>
     const repair = await until('the repair of CI has failed', async () =>
       (await alpha.status()).tasks.find(({ key, status }) => key.includes(':checks:') && status === 'failed'),
     );
+    {
+      await using first = new TerminalRun('inbox', { ...alpha.env, ...gitea.envOf(gitea.bob), GIT_PAGER: 'cat' });
+      const skipToRepair = (): boolean => {
+        const text = stripVTControlCharacters(first.output);
+        if (/CI fails +`lint`: https:\/\/ci\.test\/run\/7/.test(text)) return true;
+        // Keys that come before an item do nothing.
+        if (text.endsWith('[q]uit? ')) first.press('s');
+        return false;
+      };
+      await waitFor('the failed repair names its check', skipToRepair, () => first.lines);
+    }
     await alpha.json(['dismiss', repair.id]);
     await until('the failing CI needs a person', async () =>
       (await alpha.json<JsonOutput['inbox']>(['inbox'])).items.some(

@@ -23,7 +23,7 @@ test.each<[Findings, Partial<PullJson>, string]>([
   [{ proof: 'passes-without' }, { checks: 'passed' }, 'new tests miss the change · SIZE · verified · CI passed'],
   [{ proof: 'no-new-tests' }, { base: 'b', waitsFor: 'a `/peer merge`' }, 'SIZE · base moved · no new tests'],
   [{ oldTests: 'fail' }, { merge: 'expectations' }, 'changes tests · SIZE · verified'],
-  [{ verified: null }, { merge: 'review' }, 'no tests · no test or other check has passed · SIZE'],
+  [{ verified: null }, { merge: 'review' }, 'no tests · no test has run on this change · SIZE'],
   [{ incomplete: true }, { merge: 'conflict' }, 'conflict · incomplete · SIZE · verified'],
   [
     {},

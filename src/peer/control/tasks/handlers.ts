@@ -193,7 +193,7 @@ function findDismissRefusal({ status, pruned, retriedAs, result, repository }: T
         ? 'a person has taken it over'
         : `it goes on as ${successorId}: \`peer dismiss ${successorId}\``;
     case 'in-review':
-      if (result?.pullRequest) return 'it has an open pull request: merge or close that';
+      if (result?.pullRequest) return `it has an open pull request: merge or close that at ${result.pullRequest.url}`;
       return repository.startsWith('/') ? `its result is the branch ${result?.branch}: merge or delete that` : null;
   }
 }

@@ -72,7 +72,7 @@ function describeOtherChecks(result: HeadlineFacts): string {
   const broken = result.checks?.find((check) => check.result === 'fails-on-base');
   if (broken) return `${inlineCode(checkTitle(broken), 60)} fails without the change too, and no test has run`;
   const passes = namePassedChecks(result);
-  return passes === null ? 'no test or other check has passed' : `${passes}, but no test has run`;
+  return passes === null ? 'no test has run on this change' : `${passes}, but no test has run`;
 }
 
 function describeResult(result: HeadlineFacts, state: ResultState): string {

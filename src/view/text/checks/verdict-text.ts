@@ -22,8 +22,9 @@ export function headlineOfHead(head: Head): Headline {
   const isContested = wait !== undefined || (verdict === 'unverified' && own.state !== 'removed');
   if (isContested && objections.length > 0)
     return { state: stateOfObjections(objections), fact: objectionsText(objections) };
-  const passesInCi = own.state === 'failed' && result.pullRequest?.checks === 'passed';
-  return passesInCi ? { ...own, fact: `${own.fact} in the mesh` } : own;
+  const ci = result.pullRequest?.checks;
+  const differsFromCi = own.state === 'failed' ? ci === 'passed' : verdict === 'passed' && ci === 'failed';
+  return differsFromCi ? { ...own, fact: `${own.fact} in the mesh` } : own;
 }
 
 /** A result stays true when the base branch moves, but only for the two commits that it was about. */
