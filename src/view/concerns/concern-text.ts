@@ -88,9 +88,9 @@ export function describeOverruled(results: readonly ResultFindings[]): string {
 
 export function describeSkippedTests(head: ResultFindings): string {
   const count = head.details?.unrunTests;
-  const subject = count === 1 ? '1 more test is' : `${count} more tests are`;
+  // It speaks of runs, because one with `--bail` stops at a failure, and does not count the later skips.
   const fact = count
-    ? `${subject} skipped or deselected than without this change`
+    ? `The run with this change skips or deselects ${pluralize(count, 'more test')} than the run without it`
     : 'Tests of this change were skipped';
   return classifyResult(head) === 'skipped' ? `${fact}, and the change adds no passing test.` : `${fact}.`;
 }

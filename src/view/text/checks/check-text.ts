@@ -38,7 +38,7 @@ export function checkResultText(row: Omit<CheckRow, 'command'>): string {
   const passes = tests === undefined ? text : tests === 1 ? '1 test passes' : `${tests} tests pass`;
   const counts = skipped === undefined ? passes : `${passes}, ${skipped} skipped`;
   if (result === 'passed' && reason === 'own-tests-skipped')
-    return `${counts}, and some tests of this change have not run`;
+    return `${counts}, and tests of this change may not have run`;
   if (result === 'passed') return reason === null ? counts : `${counts}, and some steps are left to CI`;
   if (result === 'removed' && tests !== undefined) return `${text} (${counts})`;
   const reasonText = checkReasonText(row);
