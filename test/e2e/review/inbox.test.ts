@@ -147,8 +147,8 @@ describe.skipIf(lacksGitea)(onGitea('one `peer inbox` on one of two PCs'), () =>
         await type('c', 'Say: fixed\r');
       }
     }
-    expect(await read(/exit=\d+/)).toContain(
-      '1 answered, 1 started from a plan, 1 retried, 5 approved, 1 sent back, 1 settled meanwhile. exit=0',
+    expect(await read(/exit=\d+/)).toMatch(
+      /1 answered, 1 started from a plan, 1 retried, 5 approved, 1 sent back, 1 settled meanwhile\. New meanwhile: .* exit=0/,
     );
     expect(terminal.output).not.toContain('\x1b]0;');
 
