@@ -66,7 +66,10 @@ async function measureMerges({ pcs, count, file, backlogCount = 0 }: Morning) {
 
   for (const { number } of github.pulls()) github.comment(number, 'anna', '/peer merge');
   const before = readTotals();
-  await untilCount('the merges', () => github.pulls().filter(({ state }) => state === 'merged').length);
+  const countMerged = (): number => github.pulls().filter(({ state }) => state === 'merged').length;
+  await waitFor('the first merge', () => delay(100).then(() => countMerged() > 0));
+  const firstMergeMs = performance.now();
+  await untilCount('the merges', countMerged);
   const after = readTotals();
   const entries = scene.fileAt('main', file).match(/feature\d+/g) ?? [];
   if (entries.length !== count || new Set(entries).size !== count) throw new Error(`main has ${entries.join(', ')}`);
@@ -75,6 +78,7 @@ async function measureMerges({ pcs, count, file, backlogCount = 0 }: Morning) {
   const repairs = followUps.filter(({ key }) => key.includes(':conflict:')).flatMap(({ attempts }) => attempts);
   return {
     seconds: (after.ms - before.ms) / 1_000,
+    secondsOfLine: (after.ms - firstMergeMs) / 1_000,
     agents: repairs.filter(({ outcome, noAgent, noTurn }) => outcome !== 'refused' && !noAgent && !noTurn).length,
     followUps: followUps.length,
     comments: after.comments - before.comments,
@@ -99,16 +103,19 @@ export async function mergeMany(count: number, file: string): Promise<readonly F
   ];
 }
 
-/** Compares an idle PC with one whose only slot holds an agent that never ends, while `count` more issues wait. */
+/**
+ * Compares an idle PC with one whose only slot holds an agent that never ends, while `count` more issues wait. The time runs from
+ * the first merge, because on both PCs the poll that finds the approvals comes after anything up to 30 s.
+ */
 export async function mergeBesideAgent(count: number): Promise<readonly Figure[]> {
   const morning = { pcs: ['alpha'], count, file: 'CHANGELOG.md' };
   const idle = await measureMerges(morning);
   const busy = await measureMerges({ ...morning, backlogCount: count + 1 });
   const name = `${count} conflicts in a change log`;
   return [
-    figure(`${name}, idle PC: approval → last merge`, idle.seconds, 's'),
-    figure(`${name}, busy PC: approval → last merge`, busy.seconds, 's'),
-    figure(`${name}: busy PC compared with idle PC`, busy.seconds / idle.seconds, '×', 1.2),
+    figure(`${name}, idle PC: first → last merge`, idle.secondsOfLine, 's'),
+    figure(`${name}, busy PC: first → last merge`, busy.secondsOfLine, 's'),
+    figure(`${name}: busy PC compared with idle PC`, busy.secondsOfLine / idle.secondsOfLine, '×', 1.2),
     figure(`${name}, busy PC: agents for repairs`, busy.agents, 'runs', 0),
   ];
 }
