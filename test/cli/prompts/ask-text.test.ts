@@ -36,7 +36,8 @@ testOnLinux('Ctrl-Z suspends at the question and in a text, and `fg` goes on', a
 });
 
 testOnLinux('Ctrl-C at the prompt and in the editor sends nothing, and loses nothing', async () => {
-  const EDITOR = 'edit() { echo "Not mint." >> "$1"; echo editing; cat; }; edit';
+  // `cat` prints the word itself, so Ctrl-C cannot come before it runs.
+  const EDITOR = 'edit() { echo "Not mint." >> "$1"; echo editing | cat - /dev/tty; }; edit';
   await using run = new TerminalRun('inbox', { PEER_HOME: peer.world.home, EDITOR }, 'echo "exit=$?"');
   await run.shows(keyPrompt);
   run.press('a');

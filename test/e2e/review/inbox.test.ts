@@ -26,7 +26,7 @@ case "$name $prompt" in
 esac`;
 
 /** It saves a second line, and then waits. */
-const editor = 'edit() { echo "Say: lime" >> "$1"; echo editing; cat; }; edit';
+const editor = 'edit() { echo "Say: lime" >> "$1"; echo editing | cat - /dev/tty; }; edit';
 
 describe.skipIf(lacksGitea)(onGitea('one `peer inbox` on one of two PCs'), () => {
   const gitea = useGitea();
