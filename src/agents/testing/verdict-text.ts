@@ -343,7 +343,8 @@ export function formatVerdictSection(
   const commits = base && rows.length > 0 && `${commit.slice(0, 10)} together with ${describeBase(base)}`;
   const headline = toHeadline(verdict, reason, mustPass);
   const state = objections.length > 0 ? stateOfObjections(objections) : headline.state;
-  const needsFix = state === 'removed' && verdict.removedTests === undefined;
+  const needsFix =
+    state === 'removed' ? verdict.removedTests === undefined : state === 'no-result' && type === 'failed';
   const heading = [
     objections.length > 0 ? `${headlines[state].label}. ${describeObjections(objections)}` : formatHeadline(headline),
     // The poller knows whether a repair follows a failure, and whether earlier commits stand against a removal.

@@ -10,7 +10,7 @@ import type { MergePreview } from '../../view/merge-preview.ts';
 import { workTitleOf } from '../../view/task/follow-ups.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import type { PeerNameLookup } from '../../view/text/task-text.ts';
-import { piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
+import { isRequested, piecesOfWork, type Work, workWithStep } from '../../view/work.ts';
 import { describeMessages, planLines } from '../output/describe-task.ts';
 import { withProgress } from '../output/progress.ts';
 import { showInPager } from '../work/pager.ts';
@@ -78,7 +78,7 @@ export class Review {
     const sections = [
       heading,
       issue && formatIssueStart(issue, context.columns),
-      request && ['The last answer or request to the agent:', ...planLines(request, context.columns)].join('\n'),
+      request && ['Last typed for the agent:', ...planLines(request, context.columns)].join('\n'),
       describeMessages(work, nameOf, context.columns),
       since && `Changes since commit ${since.slice(0, 7)}, on which you last reviewed, approved or asked for a change:`,
       (hasColours ? text : showControls(text)) ||
@@ -92,11 +92,11 @@ export class Review {
 
   /** The owner may have typed it days ago, and must judge the diff by it. */
   async #readLastRequest(): Promise<string | undefined> {
-    const { published, current } = this.#read.work;
+    const { steps, origin } = this.#read.work;
     const request = await this.#session.client
-      .call('request', { id: (published ?? current).id })
+      .call('request', { id: (steps.findLast(isRequested) ?? origin).id })
       .catch(nullIfPeerFails);
-    return request?.replies.at(-1)?.text;
+    return request?.replies.findLast(({ by }) => by === undefined)?.text;
   }
 
   /** Returns the whole diff if `seen` is null, or if the forge has dropped that commit after a force push. */

@@ -219,13 +219,13 @@ function nameProblem(head: Head): string {
   const { state, fact } = headlineOfHead(head);
   if (state === 'failed') return fact;
   if (state === 'removed') return 'it removes tests';
+  if (state === 'old-failures') return 'some tests already fail';
   return state === 'no-result' ? 'not verified' : 'its checks fail, with and without the change';
 }
 
 /** A notification is sent once, so it leaves out the waits that end by themselves. */
 function readinessOf(work: Work): string {
-  if (work.head?.wait)
-    return hasWaitedInVain(work.head) ? objectionsText(work.head.objections) : awaitedTestText(work.head);
+  if (work.head?.wait && !hasWaitedInVain(work.head)) return awaitedTestText(work.head);
   if (work.head && awaitsOtherPc(work)) return `is not verified: ${objectionsText(work.head.objections)}`;
   // Only checks that pass end a hold, and they then say so.
   if (work.head?.verdict !== 'passed' && wasLastVerdictBad(work.steps)) return 'waits for its checks';

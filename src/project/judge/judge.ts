@@ -157,8 +157,8 @@ function decide(suites: readonly SuiteJudgement[], input: JudgeInput): Verdict {
   if (limit !== undefined && removal === undefined) return createVerdict('not-run', { problem: limit });
   const unfinished = pipeline.jobs.find((job) => isUnfinished(job, input));
   const timeout = unfinished && ({ code: 'too-slow', subject: toProblemSubject(unfinished.name) } as const);
-  // A person may accept old failures, but must not accept a job without a result along with them.
-  if (timeout && failedHold && removal === undefined) return createVerdict('failed', { problem: timeout });
+  // A person may accept old failures or a removal, but must not accept a job without a result along with them.
+  if (timeout && hold && (failedHold || removal)) return createVerdict(hold.type, { problem: timeout });
   if (hold !== undefined) {
     const isAcceptable = pipeline.problem === null && holds.every((one) => one.removedTests);
     const total = holds.reduce((sum, one) => sum + (one.removedTests ?? 0), 0);

@@ -503,9 +503,10 @@ test('a diff that is too large has the small files first, and names the rest bef
 test('shows the last answer to the agent above the diff', async () => {
   publish(1);
   const replies = ['Round down.', 'No, round up.\x1b[2J'].map((text) => ({ question: 'Up or down?', text }));
-  await serve({ request: () => ({ prompt: null, replies }) });
+  const ofBot = { question: '', text: 'Rename it.', by: 'the pull request' };
+  await serve({ request: () => ({ prompt: null, replies: [...replies, ofBot] }) });
   const { text } = await merge(['1'], ['q']);
-  expect(text).toMatch(/request to the agent:\n\| No, round up\..*\+issue 1/s);
+  expect(text).toMatch(/typed for the agent:\n\| No, round up\..*\+issue 1/s);
   expect(text).not.toContain('\x1b');
 });
 

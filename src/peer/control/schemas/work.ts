@@ -85,6 +85,9 @@ export const handoverReplySchema = z.object({ reply: submitReplySchema, holders:
 export const requestReplySchema = z.object({
   /** Null if the task is about an issue or a pull request, whose text is on the forge. */
   prompt: z.string().nullable(),
-  /** The answers, corrections and requests that the task has got, oldest first. `question` may be empty. */
-  replies: z.array(z.object({ question: z.string(), text: z.string() })),
+  /**
+   * The answers, corrections and requests that the task has got, oldest first. `question` may be empty. `by` is absent for a
+   * text from a terminal or the page.
+   */
+  replies: z.array(z.object({ question: z.string(), text: z.string(), by: z.string().exactOptional() })),
 });

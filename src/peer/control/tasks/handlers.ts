@@ -74,7 +74,9 @@ export function taskHandlers(
       const found = requireTask(service, id);
       if (found.type !== 'found') return { prompt: null, replies: [] };
       const { body } = found.view.task;
-      const replies = repliesOf(body).flatMap(({ question, text }) => (text ? { question, text } : []));
+      const replies = repliesOf(body).flatMap(({ question, text, by }) =>
+        text ? { question, text, ...(by && { by }) } : [],
+      );
       return { prompt: body.source.type === 'prompt' ? body.prompt : null, replies };
     },
     log: async ({ id, query: { attempt = null, offset } }) => {

@@ -107,5 +107,7 @@ export function formatHeadline({ state, fact }: Headline): string {
 const mergeableStates: readonly ResultState[] = ['old-failures', 'removed', 'skipped', 'uncovered', 'no-tests'];
 
 /** A failure that no approval can accept leaves nothing to decide, as if a failed test was removed or deselected. */
-export const turnOf = ({ state }: Pick<Headline, 'state'>, needsFix: boolean): string | null =>
-  headlines[needsFix && mergeableStates.includes(state) ? 'failed' : state].turn;
+export function turnOf({ state }: Pick<Headline, 'state'>, needsFix: boolean): string | null {
+  if (needsFix && state === 'no-result') return 'Fix the cause first.';
+  return headlines[needsFix && mergeableStates.includes(state) ? 'failed' : state].turn;
+}
