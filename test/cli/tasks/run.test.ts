@@ -142,7 +142,7 @@ describe('peer run', () => {
       for (const command of commands) results.push(await runCli(command, home));
       expect(results).toMatchObject([{ code: 0 }, { code: 0 }, { code: 0 }]);
       expect(results[2]?.stdout).toMatch(/\ndone: branch peer\/task-\w+-2, /);
-      expect(results[2]?.stderr).toContain(`the new task continues the work of task ${idIn(stdout)}`);
+      expect(results[2]?.stdout).toContain('answered, continuing as task');
     } finally {
       await runCli(['stop'], home);
     }

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { assign, cancel } from '../../../src/protocol/state.ts';
 import { wallMs } from '../../../src/protocol/values/ids.ts';
-import { makeView } from '../../peer/control/fake-service.ts';
+import { alpha, makeView } from '../../peer/control/fake-service.ts';
 import { cleanEnv, type Env } from '../../support/cli.ts';
 import { git } from '../../support/git/repository.ts';
 import { commit, Desk, write } from './desk.ts';
@@ -89,7 +89,7 @@ it('points to the log if the work of a cancelled task is from before the cancel'
   const id = await desk.saveAsAgent(laptop);
   const [view = expect.unreachable()] = desk.service.tasks();
   const diffAfterCancelAt = async (at: number): Promise<string> => {
-    desk.service.change({ ...view, state: cancel(view.state, 'enough', null, wallMs(at)) });
+    desk.service.change({ ...view, state: cancel(assign(view.state, alpha, wallMs(0)), 'enough', null, wallMs(at)) });
     const { stdout, stderr } = await desk.peer(laptop, ['diff', id]);
     return stdout + stderr;
   };
