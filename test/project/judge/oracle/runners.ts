@@ -305,7 +305,8 @@ const goTest = (start: string) => (name: string, expects: number) =>
 const go: Runner = {
   name: 'Go',
   command: 'go test -json -vet=off -skip gpu .',
-  probe: 'go version',
+  // Go has this option from 1.20 on.
+  probe: 'go help testflag | grep -q -e -skip',
   compileError: './a_test.go:3:1: undefined: missing\nFAIL shop [build failed]',
   uncountedModes: ['deselected'],
   toPath: (name) => `${name}_test.go`,
