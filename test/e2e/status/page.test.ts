@@ -5,7 +5,7 @@ import axe from 'axe-core';
 import * as fc from 'fast-check';
 import type { Browser, BrowserContext, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createVerdict, hasOnlyOldFailures } from '../../../src/project/judge/verdict.ts';
+import { createVerdict, hasOnlyOldFailures, isChangeAtFault } from '../../../src/project/judge/verdict.ts';
 import type { CommitId } from '../../../src/protocol/values/ids.ts';
 import type { TaskJson } from '../../../src/view/task-json.ts';
 import { makeBareRepository } from '../../support/git/repository.ts';
@@ -270,7 +270,8 @@ describe.skipIf(program === null)('the page, in Chromium if it is on the PATH', 
       const text = await checks.innerText();
       expect(listMissingFacts(verdict, text)).toEqual([]);
       // The headline of old failures counts them, and their command has a row.
-      const hasCause = verdict.type !== 'passed' && !(hasOnlyOldFailures(verdict) && verdict.oldFailures?.failed);
+      const isCounted = hasOnlyOldFailures(verdict) && verdict.oldFailures?.failed;
+      const hasCause = verdict.type !== 'passed' && !isChangeAtFault(verdict) && !isCounted;
       if (hasCause) expect(text).toContain(verdict.problem?.subject ?? verdict.untestedPaths?.[0] ?? '');
     }
   });
