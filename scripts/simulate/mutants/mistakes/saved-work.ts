@@ -86,6 +86,7 @@ export const savedWorkMutants: readonly Mutant[] = [
     id: 'cancelled-retry-afresh',
     mistake: 'Saved work: the retry of a cancelled task starts from scratch',
     breaks: ['I13'],
+    firstSeed: 44,
     edits: [
       {
         file: 'src/peer/core/requests/submissions.ts',

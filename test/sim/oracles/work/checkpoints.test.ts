@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { Checkpoint } from '../../../../src/protocol/checkpoint.ts';
+import { signTask } from '../../../../src/protocol/record.ts';
 import { endAttempt, initialState, recordCheckpoint, type TaskState } from '../../../../src/protocol/state.ts';
-import { type BlobId, wallMs } from '../../../../src/protocol/values/ids.ts';
-import type { Observation } from '../../observers/observation.ts';
+import { type BlobId, runIdOf, wallMs } from '../../../../src/protocol/values/ids.ts';
+import type { Observation, ObservationOf } from '../../observers/observation.ts';
 import { assignedTo, commits, found, majorityAccepts, recorded, starts, task, versionOf } from '../histories.ts';
 
 describe('I10 (an attempt continues from the newest checkpoint)', () => {
@@ -47,6 +48,28 @@ describe('I10 (an attempt continues from the newest checkpoint)', () => {
 
   it('is violated by an attempt that continues from a checkpoint that no majority ever had', () => {
     expect(found(...history(kept('gamma', 2)), starts('beta', 2, 1, 1, saved(2)))).toEqual(['I10']);
+  });
+
+  it('lets a retry continue the checkpoint that only the worker of a cancelled task has, if it has offered it', () => {
+    const savedWork = { task: task.id, checkpoint: saved(2), holders: [] };
+    const retry = signTask({ ...task.body, round: 2, savedWork }, () => new Uint8Array(64));
+    const start = starts('gamma', 1) as ObservationOf<'agent-started'>;
+    const job = { ...start.job, run: runIdOf(retry.id, 1), task: retry, saved: savedWork };
+    const offered = (state: TaskState): Observation => ({
+      at: 7,
+      peer: 'gamma',
+      type: 'salvage-kept',
+      task: task.id,
+      state,
+      salvaged: { replaces: null, saved: savedWork, notes: [], asOf: wallMs(9) },
+    });
+    const assigned = [recorded(retry), ...majorityAccepts(versionOf(1, 1), first, { of: retry.id })];
+    const retried = (...offers: readonly Observation[]): readonly string[] =>
+      found(recorded(), kept('gamma', 2), ...offers, ...assigned, { ...start, job });
+    const cancelled: TaskState = { ...first, phase: { name: 'cancelled', reason: 'enough', duplicateOf: null } };
+    expect(retried(offered(cancelled))).toEqual([]);
+    expect(retried(offered(first))).toEqual(['I10']);
+    expect(retried()).toEqual(['I10']);
   });
 
   it('is violated by salvaged work that the task has already gone on from, but not by the work of another history', () => {

@@ -1,10 +1,11 @@
 import { majorityOf } from '../../../../src/election/majority.ts';
+import { isStop } from '../../../../src/peer/core/tasks/rounds.ts';
 import { salvagedWorkOf } from '../../../../src/peer/core/tasks/saved-work.ts';
 import type { SavedWork } from '../../../../src/protocol/checkpoint.ts';
 import { isNewerCheckpoint } from '../../../../src/protocol/checkpoint.ts';
 import { generationOf } from '../../../../src/protocol/coordination/generation.ts';
 import type { Task } from '../../../../src/protocol/record.ts';
-import { AttemptLimits, type AttemptRecord, type TaskState } from '../../../../src/protocol/state.ts';
+import { AttemptLimits, type AttemptRecord, type TaskState, terminalPhaseOf } from '../../../../src/protocol/state.ts';
 import { type BlobId, type PeerId, type RunId, runIdOf, type TaskId } from '../../../../src/protocol/values/ids.ts';
 import type { Observation, ObservationOf, Observer } from '../../observers/observation.ts';
 import { peerIdOf } from '../../world.ts';
@@ -23,6 +24,8 @@ export class NewestCheckpoint implements Observer {
   readonly #tasks = new Map<TaskId, Task>();
   readonly #keepers = new Map<BlobId, Set<PeerId>>();
   readonly #displaced = new Set<RunId>();
+  /** No leader commits the last checkpoint of a cancelled task, so only its worker may have it. */
+  readonly #offeredAfterCancel = new Set<BlobId>();
 
   constructor(report: Report, registers: GrowingRegisters, electorates: Electorates) {
     this.#report = report;
@@ -39,6 +42,8 @@ export class NewestCheckpoint implements Observer {
     } else if (observation.type === 'agent-stopped' && observation.reason === 'displaced') {
       this.#displaced.add(observation.run);
     } else if (observation.type === 'salvage-kept') {
+      const { state, salvaged } = observation;
+      if (isStop(terminalPhaseOf(state))) this.#offeredAfterCancel.add(salvaged.saved.checkpoint.blob);
       this.#checkSalvage(observation);
     } else if (observation.type === 'agent-started') {
       this.#checkStart(observation);
@@ -97,7 +102,7 @@ export class NewestCheckpoint implements Observer {
     const assigned = states.find(({ attemptsStarted }) => attemptsStarted === attempt);
     const lapses = assigned === undefined ? 0 : lapsesInRow(assigned.attempts);
     if (lapses >= AttemptLimits.maxLapses) return `${name} starts after ${lapses} lapses in a row`;
-    if (saved !== null && !this.#wasWithMajority(saved))
+    if (saved !== null && !this.#offeredAfterCancel.has(saved.checkpoint.blob) && !this.#wasWithMajority(saved))
       return `${name} continues from ${saved.checkpoint.blob.slice(-6)}, which no majority ever had`;
     return null;
   }
