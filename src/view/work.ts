@@ -166,6 +166,10 @@ export function findIssueAnswer({ current, origin, published }: Work): TaskJson 
   return isOwnIssue && published === null && current.result?.nothingToDo && !current.dismissed ? current : null;
 }
 
+/** Returns the head if the step's result is about that commit. The head also has what other steps have found about it. */
+export const findCheckedHead = (work: Work | null | undefined, { result }: TaskJson): Head | null =>
+  work?.head?.checkedBy && work.head.commit === result?.commit ? work.head : null;
+
 /** Gives a step what its work knows before any poll reports it: a later step's push, and that the mesh is at work. */
 export function withHeadOf(work: Work | null, step: TaskJson): TaskJson {
   const { result } = step;

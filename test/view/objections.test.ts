@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { describeTasks } from '../../src/cli/output/describe-tasks.ts';
 import { digestOf, digestOfAuthor } from '../../src/protocol/task/commands-digest.ts';
 import { checkIdOf } from '../../src/protocol/task/findings.ts';
 import { chooseNextAnswer, findRetryRun } from '../../src/view/concerns/answers.ts';
@@ -139,6 +140,40 @@ describe('a rejection', () => {
     expect([failing, repaired].map((work) => chooseNextAnswer(work, testers)?.type)).toEqual(['later', 'ask']);
     expect([findRetryRun(failing, testers)?.peer, findRetryRun(failing, [])]).toEqual([peerIdOf('desktop'), undefined]);
   });
+});
+
+test.each<[string, readonly Run[]]>([
+  [
+    'done, fix not confirmed',
+    [
+      ['desktop', 1, fails],
+      ['laptop', 2, passes],
+    ],
+  ],
+  [
+    'done',
+    [
+      ['desktop', 1, fails],
+      ['desktop', 2, passes],
+    ],
+  ],
+  [
+    'done',
+    [
+      ['laptop', 1, waits],
+      ['desktop', 1, asAuthor(passes)],
+    ],
+  ],
+  ['draft: not tested yet', [['laptop', 1, waits]]],
+])('`peer tasks` says "%s" of each step with the newest commit, as the pull request does (%#)', (label, runs) => {
+  const { steps, head } = workOf(...runs);
+  const rows = describeTasks(steps, () => 'pc', 0)
+    .split('\n')
+    .slice(1);
+  const labels = steps.flatMap(({ result }, at) =>
+    result?.commit === head?.commit ? rows[at]?.split(/ {2,}/)[1] : [],
+  );
+  expect(new Set(labels)).toEqual(new Set([label]));
 });
 
 describe('a wait', () => {

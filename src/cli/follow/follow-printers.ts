@@ -1,12 +1,14 @@
 import { sanitizeLine } from '../../base/console-text.ts';
 import { clip } from '../../base/lines.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
+import type { Head } from '../../view/concerns/head.ts';
 import { reportOn } from '../../view/report/report.ts';
 import { rowText } from '../../view/report/row.ts';
 import { shownResultOf } from '../../view/report/shown-result.ts';
 import { currentProgressOf } from '../../view/task/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { passText } from '../../view/text/checks/check-text.ts';
+import { verdictText } from '../../view/text/checks/verdict-text.ts';
 import { extraUsageNotice } from '../../view/text/extra-usage-text.ts';
 import { usedModelText } from '../../view/text/models/model-text.ts';
 import { explainWait } from '../../view/text/placement/wait-reason.ts';
@@ -31,9 +33,9 @@ import { formatTaskEvent } from './event-text.ts';
 
 /**
  * Receives each new state of a followed task. Prints the events since the previous call, and the result once the task
- * has ended.
+ * has ended. `head` is the commit of a finished follow-up, with what earlier steps have found.
  */
-export type TaskPrinter = (task: TaskJson, nameOf: PeerNameLookup) => void;
+export type TaskPrinter = (task: TaskJson, nameOf: PeerNameLookup, head?: Head | null) => void;
 
 /**
  * Whether `--follow` should print this task's result and stop. False for a task that ended as a duplicate, because
@@ -97,7 +99,7 @@ export function createTextPrinter(context: Context): TaskPrinter {
     ];
   };
 
-  return (task, nameOf) => {
+  return (task, nameOf, head = null) => {
     if (followedId !== task.id) {
       if (followedId !== '')
         context.out(`this task is a duplicate of task ${shortTaskId(task.id)}; following that task instead`);
@@ -124,7 +126,7 @@ export function createTextPrinter(context: Context): TaskPrinter {
       if (row.topic === 'message') context.out(planLines(row.text, context.columns).join('\n'));
       if (row.topic === 'evidence') print(context, `${row.label}: ${rowText(row)}`, 2);
     }
-    for (const line of formatResultLines({ ...task, result: shownResultOf(task) })) print(context, line, 2);
+    for (const line of formatResultLines({ ...task, result: shownResultOf(task) }, head)) print(context, line, 2);
     // `peer run` prints this step itself, after the commands that start a peer.
     if (context.isPeerTemporary && canBeContinued(task)) return;
     const nextStepHint = task.question === null ? savedWorkText(task, nameOf) : answerHint(task);
@@ -148,11 +150,12 @@ const listAgentLines = ({ attempts, model: asked }: TaskJson): readonly TimedLin
     ...(extraUsage ? [{ at, text: extraUsageNotice }] : []),
   ]);
 
-function formatResultLines(task: TaskJson): readonly string[] {
+function formatResultLines(task: TaskJson, head: Head | null): readonly string[] {
   const reason = failureText(task);
+  const passedText = head?.objections.length ? verdictText(head) : `verified: its ${passText(task.result?.checks)}`;
   return [
     // The next line of progress often replaces the verdict before it is sent.
-    ...(task.result?.verified === true ? [`verified: its ${passText(shownResultOf(task)?.checks)}`] : []),
+    ...(task.result?.verified === true ? [passedText] : []),
     `${hasCheckProblem(task) ? needsAttentionWord : statusWord(task)}: ${reason === null ? resultText(task) : truncateWithHint(reason, task)}`,
   ];
 }

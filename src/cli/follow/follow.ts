@@ -2,8 +2,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { CliError, ExitCodes } from '../../base/exit.ts';
 import { type ControlClient, ControlError } from '../../peer/control/client.ts';
 import { shortTaskId } from '../../protocol/values/short-ids.ts';
+import { addsToBranch, type Head } from '../../view/concerns/head.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { createNameLookup, isEnded, type PeerNameLookup } from '../../view/text/task-text.ts';
+import { findCheckedHead, piecesOfWork, workWithStep } from '../../view/work.ts';
 import type { Context } from '../context.ts';
 import { exitCodeOf } from '../output/print-submission.ts';
 import { createJsonPrinter, createTextPrinter, type TaskPrinter } from './follow-printers.ts';
@@ -53,7 +55,7 @@ async function printUntilEnded(
       for await (const { task, nameOf, peerCount } of watchTask(client, id)) {
         disconnectedAt = null;
         isOnlyPeer = peerCount === 1;
-        print(await guard(task), nameOf);
+        print(await guard(task), nameOf, await fetchHead(client, task));
         if (isEnded(task)) return task;
       }
     } catch (error) {
@@ -65,6 +67,12 @@ async function printUntilEnded(
       throw notFoundError ?? peerStoppedError(id, isOnlyPeer);
     await delay(retryIntervalMs);
   }
+}
+
+/** A follow-up's pass does not answer an earlier step's failure on another PC, and only the whole work shows that. */
+async function fetchHead(client: ControlClient, task: TaskJson): Promise<Head | null> {
+  if (!isEnded(task) || !task.result?.verified || !addsToBranch(task)) return null;
+  return findCheckedHead(workWithStep(piecesOfWork(await client.tasks()), task.id), task);
 }
 
 /**

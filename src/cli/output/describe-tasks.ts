@@ -5,6 +5,7 @@ import { addsNoFailure } from '../../protocol/watching/merging.ts';
 import { countAttempts } from '../../view/task/attempts.ts';
 import type { TaskJson } from '../../view/task-json.ts';
 import { lowerLabelOf, stateOf } from '../../view/text/checks/headline.ts';
+import { headlineOfHead } from '../../view/text/checks/verdict-text.ts';
 import { priorityText } from '../../view/text/placement/queue-text.ts';
 import { adviseOnWait, describeRefusal, explainWait, formatWaitReason } from '../../view/text/placement/wait-reason.ts';
 import {
@@ -19,7 +20,7 @@ import {
   triggerText,
 } from '../../view/text/task-text.ts';
 import { createTitleFormatter } from '../../view/text/titles.ts';
-import { piecesOfWork, type Work, withHeadOf } from '../../view/work.ts';
+import { findCheckedHead, piecesOfWork, type Work, withHeadOf } from '../../view/work.ts';
 import { formatTable, joinSections, wrapLines } from './table.ts';
 
 /** Formats the output of `peer tasks`. Pure. */
@@ -38,7 +39,7 @@ export function describeTasks(
     .map((task) => withHeadOf(workByStep.get(task.id) ?? null, task));
   const rows = listed.map((task) => [
     shortTaskId(task.id),
-    formatStateCell(task),
+    formatStateCell(task, workByStep.get(task.id)),
     nameOf(task.state === 'open' ? null : task.worker),
     String(countAttempts(task)),
     formatElapsed(nowMs - Date.parse(task.createdAt)),
@@ -84,15 +85,18 @@ function isRoutineStep(task: TaskJson, work: Work | undefined): boolean {
  * Returns the STATE cell: the task's status, and whether its result passed the tests (`verified`) and was reviewed by
  * another agent (`secondLook`).
  */
-function formatStateCell(task: TaskJson): string {
+function formatStateCell(task: TaskJson, work: Work | undefined): string {
   if (task.status === 'waiting') return [statusWord(task), priorityText(task)].filter(Boolean).join(', ');
   if (task.status !== 'in-review' || task.result === null) return statusWord(task);
   if (hasNewerCommits(task)) return 'done, has newer commits';
   const { verified, secondLook, pullRequest } = task.result;
-  const state = stateOf({ ...task.result, mustPass: task.hasVerifyCommand });
-  const isDraft = verified === false && pullRequest !== null && (state === 'failed' || !addsNoFailure(task.result));
-  if (!verified) return `${isDraft ? 'draft:' : 'done,'} ${lowerLabelOf({ state })}`;
-  return secondLook?.remarks === null ? 'done, not reviewed' : 'done';
+  const head = findCheckedHead(work, task);
+  if (head ? head.verdict === 'passed' : verified) return secondLook?.remarks === null ? 'done, not reviewed' : 'done';
+  const state = head ? headlineOfHead(head).state : stateOf({ ...task.result, mustPass: task.hasVerifyCommand });
+  const latest = head?.checkedBy?.result ?? task.result;
+  const isHeld = latest.verified === false && (state === 'failed' || !addsNoFailure(latest));
+  const isDraft = verified === false && pullRequest !== null && isHeld;
+  return `${isDraft ? 'draft:' : 'done,'} ${lowerLabelOf({ state })}`;
 }
 
 function formatResultCell(task: TaskJson): string {

@@ -52,7 +52,7 @@ describe('the list of tasks', () => {
   });
 
   it('keeps all titles readable if one task has a long note', () => {
-    const tasks = [done(true), done(undefined, 'acme/app#7')].map((view) => taskJson(view));
+    const tasks = [taskJson(done(true)), { ...taskJson(done(undefined, 'acme/app#7')), repository: 'acme/app' }];
     const [first, ...others] = tasks.map((task) => ({ ...task, retriedAs: null }));
     const text = describeTasks([{ ...first, retriedAs: first?.id } as TaskJson, ...others], () => 'desktop', 5_000, 80);
     expect(text).toMatch(/ done +desktop .* shop#7 The checkout.*\n +PR #101, continued as\s+[0-9a-f]{8}$/m);

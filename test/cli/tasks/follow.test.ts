@@ -14,6 +14,7 @@ import { toTextEvents } from '../../../src/protocol/stored/texts.ts';
 import { type CommitId, type TaskId, wallMs } from '../../../src/protocol/values/ids.ts';
 import { alpha, beta, FakeService, makeView } from '../../peer/control/fake-service.ts';
 import { waitFor } from '../../support/wait.ts';
+import { commit, followUp, pushed, step } from '../../view/steps.ts';
 import { CliWorld } from '../world.ts';
 
 const view = makeView('Fix the greeting');
@@ -116,6 +117,20 @@ describe('following a task', () => {
     ];
     expect(world.stdout.filter((line) => /fetch|^tests/.test(line))).toEqual(lines.map((line) => `tests: ${line}`));
     expect(describeTask(taskJson(failing), () => 'beta')).toContain(`tests      ${lines.join(`\n${' '.repeat(11)}`)}`);
+  });
+
+  it.each([
+    ['another PC', beta, 'fix not confirmed: failed on alpha, and has not passed there since'],
+    ['the PC on which it has failed', alpha, 'verified: its checks pass'],
+  ])('gives the headline of the pull request to a fix that has passed on %s', async (_, worker, headline) => {
+    const failure = pushed(1, false, { head: commit(2) });
+    const details = { settings: { pc: 'alpha' } };
+    const first = step('Fix it', 1, { ...failure, worker: alpha, result: { ...failure.result, details } });
+    const fix = followUp('review:1', 2, { ...pushed(2, true, { head: commit(2) }), worker });
+    vi.spyOn(client, 'task').mockResolvedValue(fix);
+    vi.spyOn(client, 'tasks').mockResolvedValue([first, fix]);
+    await follow(world.context(), client, fix.id, false);
+    expect(world.stdout.slice(-2)).toEqual([headline, 'done: https://github.com/acme/widgets/pull/2']);
   });
 
   it('prints one event per line as JSON, and the task last', async () => {
