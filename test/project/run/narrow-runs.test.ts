@@ -119,11 +119,22 @@ describe.skipIf(lacks('pytest'))('pytest', () => {
     expect(await runNarrowly(files, ['test_a.py'])).toEqual([undefined, 0, undefined]);
   });
 
-  test('counts no skip of another folder, or of a file that the settings name', async () => {
-    const skips = 'import pytest\npytest.importorskip("missing")\n';
+  const skips = 'import pytest\npytest.importorskip("missing")\n';
+
+  test('counts no skip of a file that the settings name', async () => {
     const files = {
       'pytest.ini': '[pytest]\ntestpaths = tests test_named.py\n',
       'test_named.py': skips,
+      'tests/test_a.py': passing,
+    };
+    expect(await runNarrowly(files, ['tests/test_a.py'])).toEqual([1, 0, 0]);
+  });
+
+  test('counts no skip of another folder', async ({ skip }) => {
+    const version = spawnSync('pytest', ['--version'], { encoding: 'utf8' }).stdout;
+    skip(version.startsWith('pytest 7.'), 'pytest 7 skips the whole suite if one conftest.py skips');
+    const files = {
+      'pytest.ini': '[pytest]\ntestpaths = tests\n',
       'tests/gpu/conftest.py': skips,
       'tests/gpu/test_gpu.py': failing,
       'tests/test_a.py': passing,
