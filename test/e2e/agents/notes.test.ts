@@ -49,6 +49,7 @@ it('a comment and a command reach the agent that works, once, although several P
   expect(replies).toEqual([expect.stringMatching(new RegExp(`issues/12#issuecomment-${id}\\):\\n\\nIt says so now.`))]);
   expect(pull?.body).not.toContain('REPLY');
   const late = await alpha.cli(['answer', '12', 'Say', 'ciao.']);
-  expect(late).toMatchObject({ code: 0, stderr: expect.stringContaining('the new task continues the work') });
+  expect(late, late.stderr).toMatchObject({ code: 0 });
+  expect(await alpha.json(['task', late.stdout.trim()])).toMatchObject({ retryOf: task, round: 2 });
   expect(scene.github.violations()).toEqual([]);
 });

@@ -7,10 +7,12 @@ import { describe, expect, test } from 'vitest';
 import { readNarrowStepsOfChange } from '../../../src/project/read/commands/narrow-steps.ts';
 import { findCheckEdits } from '../../../src/project/read/test-edits.ts';
 import { OutputReader } from '../../../src/project/run/output/output-reader.ts';
+import { useToolchains } from '../../support/vitest/toolchains.ts';
 import { pipelineOf, type Texts, treeOf, writeTree } from '../support.ts';
 import { useRepository } from './repository.ts';
 
 const repository = useRepository();
+useToolchains();
 
 describe('a verdict with `node --test`', () => {
   const spec = (check: string, options = '{}') =>
