@@ -225,7 +225,8 @@ function stateOf(allSteps: readonly TaskJson[]): Omit<Work, 'id' | 'steps' | 'co
     reliesOnMesh: addsToBranch(origin) && polled?.checks === null,
   });
   const pull = polled && withReasonForDraft(withoutCancelledWait(polled, last), origin, concerns);
-  const facts = { origin, published, pull, head, concerns, changedAt, failures: [] };
+  const contest = hasConcern(concerns, 'open-objection') && ({ isContested: true } as const);
+  const facts = { origin, published, pull, head: head && { ...head, ...contest }, concerns, changedAt, failures: [] };
   const findEnd = (status: Status) => [...steps, ...allSteps].find((step) => step.status === status);
   const end = findEnd('merged') ?? findEnd('closed');
   if (end !== undefined) return { ...facts, current: end, status: end.status, waitsFor: null };

@@ -8,6 +8,7 @@ import { traceChecks } from '../../src/view/concerns/objections.ts';
 import type { TaskJson } from '../../src/view/task-json.ts';
 import { turnOfHead, verdictText } from '../../src/view/text/checks/verdict-text.ts';
 import { findMergeReason, needsFix, piecesOfWork, type Work } from '../../src/view/work.ts';
+import { describeHead } from '../../src/watch/report/head-text.ts';
 import { peerIdOf } from '../sim/world.ts';
 import { commit, followUp, pushed, step } from './steps.ts';
 
@@ -127,6 +128,17 @@ describe('a rejection', () => {
     expect(work.head && verdictText(work.head)).toBe(
       'fix not confirmed: failed on desktop, and has not passed there since',
     );
+  });
+
+  test.each<[string, Result, string]>([
+    ['a pass', passes, 'Fix not confirmed'],
+    ['only old failures', failsOnBase, 'Fix not confirmed'],
+    ['no result', noResult, 'No test result'],
+    ['a failure', fails, 'Not ready'],
+  ])('and then %s on another PC have one headline in the pull request and the terminal', (_, result, label) => {
+    const { head, concerns } = workOf(['desktop', 1, fails], ['laptop', 2, result]);
+    expect(head && describeHead(head, concerns)).toContain(label);
+    expect(head && verdictText(head)).toMatch(new RegExp(`^${label.toLowerCase()}: `));
   });
 
   test('keeps a later removal of tests a failure, despite a pass elsewhere', () => {

@@ -17,6 +17,8 @@ export interface Head extends HeadChecks {
   readonly verdict: 'passed' | 'failed' | 'unverified' | 'unchecked';
   /** Set if the base branch has moved since those checks. */
   readonly isOld?: true;
+  /** Set if an objection is what keeps the commit from being verified, and no failure comes first. */
+  readonly isContested?: true;
 }
 
 export function headOf(steps: readonly TaskJson[], { result }: TaskJson): Head | null {

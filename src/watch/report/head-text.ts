@@ -5,7 +5,7 @@ import type { Head } from '../../view/concerns/head.ts';
 import { formatCheckTable } from '../../view/report/check-table.ts';
 import { shownResultOf } from '../../view/report/shown-result.ts';
 import { formatHeadline, headlineOfResult, headlines } from '../../view/text/checks/headline.ts';
-import { headlineOfHead, stateOfObjections, turnOfHead } from '../../view/text/checks/verdict-text.ts';
+import { headlineOfHead, turnOfHead } from '../../view/text/checks/verdict-text.ts';
 
 /** A forge may be public, so this names no PC. */
 function toHeadline(head: Head, concerns: readonly Concern[]): string {
@@ -15,7 +15,7 @@ function toHeadline(head: Head, concerns: readonly Concern[]): string {
   const own = formatHeadline(result ? headlineOfResult({ ...result, mustPass }) : headlineOfHead(head));
   const hold = findAcceptableHold(concerns);
   return [
-    objection ? `${headlines[stateOfObjections(head.objections)].label}. ${objection.text}` : own,
+    objection ? `${headlines[headlineOfHead(head).state].label}. ${objection.text}` : own,
     (objection || hold?.key === 'removed-tests') && hold?.text,
     turnOfHead(head, concerns),
   ]

@@ -18,10 +18,8 @@ export function headlineOfHead(head: Head): Headline {
   const result = shownResultOf(checkedBy);
   if (result === null) return { state: 'unchecked', fact: 'the mesh has not tested this commit' };
   if (wait && !hasWaitedInVain(head)) return { state: 'waiting', fact: `it ${awaitedTestText(head)}` };
+  if (head.isContested) return { state: stateOfObjections(objections), fact: objectionsText(objections) };
   const own = headlineOfResult({ ...result, mustPass: checkedBy?.hasVerifyCommand });
-  const isContested = wait !== undefined || (verdict === 'unverified' && own.state !== 'removed');
-  if (isContested && objections.length > 0)
-    return { state: stateOfObjections(objections), fact: objectionsText(objections) };
   const ci = result.pullRequest?.checks;
   const differsFromCi = own.state === 'failed' ? ci === 'passed' : verdict === 'passed' && ci === 'failed';
   return differsFromCi ? { ...own, fact: `${own.fact} in the mesh` } : own;
