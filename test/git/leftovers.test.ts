@@ -118,7 +118,11 @@ describe('a lock file', () => {
   test('alone is no reason for a pull request if the agent has not committed it', async () => {
     const workspace = await openWith(npm);
     agent(workspace, 'echo {} > package-lock.json');
-    expect(await workspace.commits.takeSnapshot(signal)).toEqual({ type: 'unchanged' });
+    expect(await workspace.commits.takeSnapshot(signal)).toEqual({
+      type: 'unchanged',
+      uncommittedPaths: [],
+      notices: ['left out of the commit: package-lock.json'],
+    });
   });
 });
 
@@ -186,6 +190,19 @@ describe('files that the agent did not commit with its work', () => {
     const later = ['.env', 'test/new.test.ts', 'packages/web/more.js'].map(file).join('');
     const found = await published(await at.open(), `echo b > a.txt; git commit -qam b; ${later}`);
     expect([found.files, found.leftBehind.length]).toEqual([['a.txt'], 3]);
+  });
+
+  test.each([
+    ['an empty commit', 'git commit -q --allow-empty -m b'],
+    ['commits that cancel each other', 'echo b > a.txt; git commit -qam b; git revert --no-edit HEAD'],
+    ['a commit that it has undone in its files', 'echo b > a.txt; git commit -qam b; echo a > a.txt'],
+  ])('are no work beside %s, and are named', async (_, commits) => {
+    const workspace = await at.open();
+    agent(workspace, `${commits}; ${file('.env')} ${file('debug.log')}`);
+    expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({
+      type: 'unchanged',
+      notices: [expect.stringMatching(/^left out of the commit: (?=.*\.env)(?=.*debug\.log)/)],
+    });
   });
 
   test('stay if the agent commits nothing', async () => {

@@ -93,7 +93,7 @@ function findCause(saved: SavedProgress, { job, workspace }: CheckpointPlace): R
 export function toFiles(snapshot: WorkSnapshot): Files {
   switch (snapshot.type) {
     case 'unchanged':
-      return snapshot;
+      return { type: 'unchanged' };
     case 'commit': {
       const { commit, parents, tree, excludedPaths } = snapshot;
       return { type: 'change', commit, parents, tree, excludedPaths };

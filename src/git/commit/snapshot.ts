@@ -63,7 +63,8 @@ export type WorkSnapshot =
       /** Whether the commit has changes that the agent itself has not committed. */
       readonly hasUncommittedChanges: boolean;
     } & Snapshot)
-  | { readonly type: 'unchanged' }
+  /** It has the two lists if the agent has changed files, but all of them are left out. */
+  | { readonly type: 'unchanged'; readonly uncommittedPaths?: readonly string[]; readonly notices?: readonly string[] }
   | { readonly type: 'complaint'; readonly complaint: WorkProblem };
 
 /**
@@ -99,7 +100,10 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
   const strandedWork = await findStrandedWork(request, rawWork);
   const workProblem = await findWorkProblem(request, work, textChanges, strandedWork);
   if (workProblem !== null) return { type: 'complaint', complaint: workProblem };
-  if (isUnchanged(request, work)) return { type: 'unchanged' };
+  if (isUnchanged(request, work)) {
+    const notices = noticeAbout(excludedPaths, leftOutText);
+    return { type: 'unchanged', ...(notices.length > 0 && { uncommittedPaths, notices }) };
+  }
   const committedWork = await writeHistory(request, work, { isFinished: true, canKeepCommits: isMirrorCurrent });
   const contentProblem = await findContentProblem(request, committedWork, work.staged);
   if (contentProblem !== null) return { type: 'complaint', complaint: contentProblem };
@@ -116,7 +120,7 @@ export async function takeSnapshot(request: SnapshotRequest, isMirrorCurrent: bo
     mayChangeWorkflows: committedWork.parents.length > 1 || agentPaths.some(isWorkflow),
     notices: [
       ...noticeAbout(restoredPaths, 'restored the line endings that the repository has'),
-      ...noticeAbout([...excludedPaths, ...work.staged.generatedPaths], 'left out of the commit'),
+      ...noticeAbout([...excludedPaths, ...work.staged.generatedPaths], leftOutText),
     ],
     tree: work.tree,
     hasUncommittedChanges: [rawWork, cleanedWork].every(({ tree }) => tree !== work.head.tree),
@@ -128,6 +132,8 @@ function listLargeFolders({ staged }: Work, changes: readonly TreeDiffEntry[]): 
   const changedPaths = changes.map(({ path }) => path);
   return findLargeNewFolders(FileList.of(staged.baseFiles).paths, changedPaths, (path) => !deletedPaths.has(path));
 }
+
+const leftOutText = 'left out of the commit';
 
 const noticeAbout = (paths: readonly string[], what: string): readonly string[] =>
   paths.length === 0 ? [] : [`${what}: ${clip(paths.join(', '), 2_000)}`];

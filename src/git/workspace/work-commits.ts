@@ -53,9 +53,11 @@ export class WorkCommits {
       const taken = await takeSnapshot(request, isMirrorCurrent);
       if (taken.type === 'complaint' && taken.complaint.code === 'nested-repositories')
         this.#requestedFolders.push(...taken.complaint.folders);
-      if (taken.type !== 'commit') return taken;
+      if (taken.type === 'complaint') return taken;
+      for (const notice of taken.notices ?? [])
+        if (!this.#latest?.notices.includes(notice)) this.#context.onNotice?.(notice);
+      if (taken.type === 'unchanged') return taken;
       const snapshot = await this.#keep(taken);
-      for (const notice of taken.notices) if (!this.#latest?.notices.includes(notice)) this.#context.onNotice?.(notice);
       this.#latest = snapshot;
       return snapshot;
     });

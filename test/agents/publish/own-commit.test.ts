@@ -42,3 +42,20 @@ test('a program that has committed is not asked, and its other new files are lef
   expect(pc.forge.pulls[0]?.body).toMatch(/Not included.*```text\n\.env\n```/s);
   expect(await log()).not.toContain('asking the agent');
 });
+
+const revertsFix = 'echo b > a.txt; git commit -qam Fix; git revert --no-edit HEAD; touch repro.py; echo Done.';
+const askedAboutRepro = (then: string) =>
+  asModel(`if grep -q 'not in your commit: .repro.py'; then ${then}; else ${revertsFix}; fi`);
+
+test('an agent whose commits cancel each other is asked about its new files', async () => {
+  const { job, published, log } = pc.start(askedAboutRepro('git add .; git commit -qm More'));
+  await published();
+  expect(pc.filesOf(job.task)).toEqual(['a.txt', 'repro.py']);
+  expect((await log()).match(/asking the agent about files/g)).toHaveLength(1);
+});
+
+test('such files alone make no pull request, and the log names them', async () => {
+  const { published, log } = pc.start(askedAboutRepro('echo Done.'));
+  await expect(published()).rejects.toThrow('the agent changed nothing');
+  expect(await log()).toContain('left out of the commit: repro.py');
+});

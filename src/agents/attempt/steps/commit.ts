@@ -62,7 +62,8 @@ async function readClone(
   const needsChange = mayBePublished(progress, facts) && isNewWork && !hasNothingToDo(turn?.message ?? null);
   const snapshot = facts.isPlanning ? ({ type: 'unchanged' } as const) : await takeSnapshot(bench, needsChange, signal);
   const committed = snapshot.type === 'commit' ? snapshot : null;
-  const { strandedWork = [], uncommittedPaths = [], hasUncommittedChanges = false } = committed ?? {};
+  const { strandedWork = [], hasUncommittedChanges = false } = committed ?? {};
+  const uncommittedPaths = ('uncommittedPaths' in snapshot && snapshot.uncommittedPaths) || [];
   // No checkpoint holds these changes, so the log keeps them.
   for (const place of strandedWork) {
     reportProgress(`not in the commit: ${describeStrandedWork(place)}`);

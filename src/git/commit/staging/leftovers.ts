@@ -123,9 +123,6 @@ async function excludeUncommitted(
   const knownFiles = (await Promise.all(trees.map((tree) => listTreeFiles(tree, options)))).flat();
   const knownPaths = new Set(knownFiles.map(({ path }) => path));
   const newPaths = agentPaths.filter((path) => !knownPaths.has(path) && !isRequested(path, request));
-  // Commits that cancel each other say nothing about which files are the work, and without the new files there would be none.
-  if (work.history.parents.length === 1 && newPaths.length === agentPaths.length)
-    return excludeAccidents(request, work, agentPaths);
   const committedPaths = await changedPaths(work.baseTree, work.head.tree, options);
   const lockFiles = (await findIncidentalLockFiles(request, work, agentPaths)).filter(
     (path) => !committedPaths.includes(path),
