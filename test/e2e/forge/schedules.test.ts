@@ -28,7 +28,9 @@ it('makes up the last slot of each schedule once, and lists the schedules on eve
   await alpha.json(['watch', '--repo', slug, '--budget-usd', '3']);
   lagMs = 0;
 
-  const listTasks = () => alpha.json<TaskJson[]>(['tasks']);
+  const listAll = () => alpha.json<TaskJson[]>(['tasks']);
+  // Both PCs poll a new watch until each has heard that the other can read it, so a slot may be submitted twice.
+  const listTasks = async () => (await listAll()).filter(({ duplicateOf }) => duplicateOf === null);
   await waitFor(
     'both are done',
     async () => (await listTasks()).filter(({ result }) => result).length === 2,
@@ -36,6 +38,7 @@ it('makes up the last slot of each schedule once, and lists the schedules on eve
   );
   const slot = last.toISOString().slice(0, 16).replaceAll(/\D/g, '');
   expect((await listTasks()).map(outcomesOf)).toEqual([['done'], ['done']]);
+  expect((await listAll()).flatMap(outcomesOf)).toEqual(['done', 'done']);
   expect((await listTasks()).toSorted((a, b) => a.title.localeCompare(b.title))).toMatchObject([
     { title: 'Audit', status: 'dismissed', result: { nothingToDo: true } },
     { title: 'Update the dependencies', status: 'in-review', budgetUsd: 3 },
