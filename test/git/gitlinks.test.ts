@@ -35,7 +35,7 @@ describe('a submodule is published as it was', () => {
     ['committed last', all],
     ['staged', 'git add -A'],
     ['taken out of the index, and committed there', `git rm -q --cached sub; git commit -qm out; ${all} 2>/dev/null`],
-    ['taken out of the index, with its folder left', 'git rm -q --cached sub; git commit -qm out'],
+    ['taken out of the index, with its folder left', 'git rm -q --cached sub; git add b.txt; git commit -qm out'],
   ])('even if another commit of it was %s', async (_, script) => {
     agent(`${commitInside('sub')} echo b > b.txt; ${script}`);
     const files = await published();
@@ -68,10 +68,10 @@ test.each([
   ['its folder was removed', 'rm -rf nested', null],
   ['only its files are left', 'rm -rf nested/.git', 'nested/x'],
 ])('a nested repository that was committed is no problem any more if %s', async (_, script, left) => {
-  agent(
-    `git init -q nested; ${commitInside('nested')} git add -A 2>/dev/null; git commit -qm all; ${script}; echo b > b.txt`,
-  );
+  agent(`git init -q nested; ${commitInside('nested')} echo b > b.txt; git add -A 2>/dev/null; git commit -qm all`);
+  expect(await workspace.commits.takeSnapshot(signal)).toMatchObject({ type: 'complaint' });
+  agent(script);
   const commit = await committed(workspace);
-  const changed = show(workspace, 'show', '--format=', '--name-only', commit).split('\n');
+  const changed = show(workspace, 'diff', '--name-only', workspace.base.commit, commit).split('\n');
   expect(changed).toEqual(['b.txt', ...(left === null ? [] : [left])]);
 });
